@@ -2,7 +2,7 @@
 
 It gives this node its own address and its peers' when the provider is silent at the start, so
 that an unreachable provider never keeps an etcd from starting. No other conclusion is drawn from it.
-Where a voter was that nobody lists any more, the registry remembers (`struck_off`).
+Where a voter was that nobody lists any more, the registry remembers (`struck_off`, `omitted`).
 """
 
 from __future__ import annotations
@@ -49,25 +49,41 @@ def places(instance: Instance) -> tuple[str, int, int, int]:
 
 
 def struck_off(registry: Sight[RegistryView], group: Sight[Group]) -> tuple[Instance, ...]:
-    """The newest generation's voters that a person took off the list, at the addresses that the registry names; without
-    those that somebody else has now. An etcd that answers there may serve on."""
+    """The newest generation's voters that a person took off the list. An etcd that answers there may serve on."""
     if isinstance(registry, Unknown) or isinstance(group, Unknown) or not group.value.operated:
         return ()
-    founders = next((charter.founders for charter in reversed(registry.value.charters) if charter.founders), ())
-    voters = [*founders, *(voter for roster in registry.value.rosters for voter in roster.voters)]
-    instances = group.value.instances
-    listed, taken = {each.name for each in instances}, {authority(each) for each in instances}
-    was = {voter.name: _home(voter) for voter in voters if voter.name not in listed}
+    return _unlisted(registry.value, group.value)
+
+
+def omitted(registry: Sight[RegistryView], group: Sight[Group]) -> tuple[Instance, ...]:
+    """Those who may still be voters, and whom a provider neither lists nor calls gone. Its list may be wrong, and an
+    agent that answers there may hold what nobody else does."""
+    if isinstance(registry, Unknown) or isinstance(group, Unknown) or group.value.operated:
+        return ()
+    rosters = registry.value.rosters
+    confirmed = [roster.seq for roster in rosters if roster.confirmed]
+    voters = {voter.name for roster in rosters if confirmed and roster.seq >= confirmed[-1] for voter in roster.voters}
+    homes = (home for home in _unlisted(registry.value, group.value) if home.name not in group.value.gone)
+    return tuple(home for home in homes if home.name in voters or not confirmed)
+
+
+def _unlisted(registry: RegistryView, group: Group) -> tuple[Instance, ...]:
+    """The newest generation's voters that are not listed, at the addresses that the registry names; without those that
+    somebody else has now."""
+    founders = next((charter.founders for charter in reversed(registry.charters) if charter.founders), ())
+    voters = [*founders, *(voter for roster in registry.rosters for voter in roster.voters)]
+    listed, taken = {each.name for each in group.instances}, {authority(each) for each in group.instances}
+    was = {voter.name: _home(voter, group.instances[0]) for voter in voters if voter.name not in listed}
     return tuple(home for home in was.values() if home is not None and authority(home) not in taken)
 
 
-def _home(voter: Voter) -> Instance | None:
-    """Where its peers reached it; its client port is not known."""
+def _home(voter: Voter, like: Instance) -> Instance | None:
+    """Where its peers reached it. Its client port is not known, and its agent is taken to listen where others do."""
     for url in voter.peer_urls:
         try:
             parts = urlsplit(url)
             if parts.hostname and parts.port:
-                return Instance(voter.name, parts.hostname, client_port=parts.port, peer_port=parts.port)
+                return Instance(voter.name, parts.hostname, parts.port, parts.port, like.status_port)
         except ValueError:
             continue
     return None

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, ParamSpec, TypeVar
 
 from msgspec.structs import replace
 
-from eco.agent.address import struck_off
+from eco.agent.address import omitted, struck_off
 from eco.core.model import (
     NOT_ASKED,
     NOT_RUNNING,
@@ -39,7 +39,7 @@ if TYPE_CHECKING:
 
     from eco.agent.world import World
     from eco.core.model import Id, Intent, Member, MemberStatus
-    from eco.ports import Archive
+    from eco.ports import Archive, Peers
 
 T = TypeVar("T")
 P = ParamSpec("P")
@@ -107,8 +107,10 @@ class Looker:
         serves = isinstance(mine, Known) and mine.value.readable
         theirs = NOT_SERVED if serves else await self._theirs(peers, known, deadline)
         served = serves or isinstance(theirs, Known)
-        probes, archive = await asyncio.gather(
-            _instead({}) if served else self._probes(disk, registry, group, known, deadline),
+        unlisted = () if served else omitted(registry, group)
+        probes, found, archive = await asyncio.gather(
+            _instead({}) if served else self._probes(disk, registry, group, (*known, *unlisted), deadline),
+            answering(self.world.peers, unlisted, deadline),
             _instead(NOT_ASKED) if served else self._snapshots(disk, registry, deadline),
         )
         process, work = self.world.child.look(), self.world.restoring.work
@@ -124,7 +126,7 @@ class Looker:
             process=process,
             registry=registry,
             instance=instance,
-            peers=peers,
+            peers=peers | found,
             probes=probes,
             mine=mine,
             theirs=theirs,
@@ -273,6 +275,12 @@ class Looker:
         asked = (*known, *struck_off(registry, group))
         sights = await asyncio.gather(*(_sight(deadline, self.world.peers.occupied, i) for i in asked))
         return {i.name: sight for i, sight in zip(asked, sights, strict=True)}
+
+
+async def answering(peers: Peers, instances: tuple[Instance, ...], deadline: float) -> dict[str, Sight[Report]]:
+    """The reports of those of them that give one, by name."""
+    sights = await asyncio.gather(*(_sight(deadline, peers.ask, each, urgent=False) for each in instances))
+    return {each.name: sight for each, sight in zip(instances, sights, strict=True) if isinstance(sight, Known)}
 
 
 async def restorable(archive: Archive) -> ArchiveView:

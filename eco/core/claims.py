@@ -57,7 +57,7 @@ def _open(view: View, memory: Memory, policy: Policy, voters: tuple[Voter, ...])
     silent = all(view.evidence(v) is Evidence.UNKNOWN and v.name != view.o.me for v in still)  # my own disk may be late
     if silent and view.orders and lossless(view):
         return ""
-    waited = leaderless(view, memory)
+    waited = missed(view, memory)
     if silent and not policy.recovery_waits and len(still) < majority(len(voters)):
         if waited >= policy.recovery_patience:
             return ""
@@ -85,7 +85,9 @@ def _awaited(view: View, voter: Voter) -> str:
     if report is not None and report.holding is Holding.LATE:
         return f"{voter.name} (its directory is empty, and perhaps not mounted yet)"
     if report is not None:
-        return f"{voter.name} ({report.situation}, its data is not frozen for number {view.next_number})"
+        unlisted = "it answers, and the provider does not list it: bring it back into the group, or shut it down"
+        loose = f"{report.situation}, its data is not frozen for number {view.next_number}"
+        return f"{voter.name} ({unlisted if view.presence(voter.name) is None else loose})"
     if view.group is not None and voter.name in view.group.kept:
         return f"{voter.name} (it has ended without its {listed([*view.group.kept[voter.name]])})"
     return f"{voter.name} ({sight.because if isinstance(sight, Unknown) else 'not listed, and not said to be gone'})"
@@ -222,3 +224,9 @@ def _unread(view: View) -> str:
 def leaderless(view: View, memory: Memory) -> float:
     """For how many seconds no quorum has been seen to serve."""
     return view.o.now - memory.leaderless_since if memory.leaderless_since is not None else 0.0
+
+
+def missed(view: View, memory: Memory) -> float:
+    """For how many seconds of this outage nothing has been known of any voter of which nothing is known now."""
+    unknown = {v.member_id for voters in view.voter_sets for v in voters if view.evidence(v) is Evidence.UNKNOWN}
+    return min([leaderless(view, memory), *(view.o.now - at for i, at in memory.heard.items() if i in unknown)])

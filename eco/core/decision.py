@@ -72,6 +72,8 @@ class Memory(Struct, frozen=True):
     """Since when my running etcd has not served."""
     leaderless_since: float | None = None
     """Since when no quorum was seen to serve."""
+    heard: Mapping[Id, float] = field(default_factory=dict)
+    """The voters of whose data something was known since then, and when last."""
     asked: float | None = None
     """When the registry could last be asked."""
     witnessed: bool = False

@@ -10,7 +10,7 @@ from __future__ import annotations
 from math import inf
 from typing import TYPE_CHECKING
 
-from eco.core.claims import leaderless
+from eco.core.claims import leaderless, missed
 from eco.core.decision import Lack
 from eco.core.model import Holding, Stopped
 from eco.core.quorum import majority
@@ -47,7 +47,7 @@ def outvoted(view: View, memory: Memory, policy: Policy) -> str:
     patience = policy.unhealthy_member_ttl
     if view.reverted:  # as in any recovery
         patience = inf if policy.recovery_waits else policy.recovery_patience
-    awaited = _awaited(view, patient=waited < patience)
+    awaited = _awaited(view, patient=missed(view, memory) < patience)
     return awaited or next((because for voters in mine if (because := _behind(view, voters))), "")
 
 

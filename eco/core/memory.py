@@ -15,6 +15,7 @@ from eco.core.model import Running
 from eco.core.news import aloof
 from eco.core.sight import Known
 from eco.core.upkeep import is_slow
+from eco.core.view import Evidence
 
 if TYPE_CHECKING:
     from eco.core.decision import Memory
@@ -52,6 +53,7 @@ def remember(view: View, memory: Memory, policy: Policy) -> Memory:
             memory.unserved_since, view.o.now, so=isinstance(view.o.process, Running) and not view.serving
         ),
         leaderless_since=_since(memory.leaderless_since, view.o.now, so=not view.quorum_seen),
+        heard=_heard(view, memory),
         asked=asked,
         witnessed=(memory.witnessed or view.quorum_seen) and not _passed_by(view, asked),
         rival=memory.rival if view.registry is None else view.rival,
@@ -125,6 +127,13 @@ def _silent(view: View, memory: Memory) -> dict[Id, float]:
     silent = [m.id for m in view.voters if m.id not in view.healthy]
     silent += [m.id for m in view.learners if view.name_of(m) not in {view.o.me, *view.reports}]
     return {member: memory.silent.get(member, view.o.now) for member in silent}
+
+
+def _heard(view: View, memory: Memory) -> dict[Id, float]:
+    if view.quorum_seen:
+        return {}
+    known = (v.member_id for voters in view.voter_sets for v in voters if view.evidence(v) is not Evidence.UNKNOWN)
+    return {**memory.heard, **dict.fromkeys(known, view.o.now)}
 
 
 def _learners(view: View, memory: Memory, policy: Policy) -> dict[Id, tuple[int, float]]:

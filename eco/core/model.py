@@ -756,7 +756,8 @@ class Observation(Struct, frozen=True):
     """Everything looked at in one look, with the time in it.
 
     `instance` is me as last listed: it outlives the provider, so that its silence does not blind
-    a node whose job is to start its etcd. `peers` holds every other listed instance by name.
+    a node whose job is to start its etcd. `peers` holds every other listed instance by name, and while no
+    quorum serves the voters that answer although the provider omits them.
     `probes` (asked only while there is no charter) tells for each listed instance, me too, whether
     anything answers on its client or peer port. `mine` is my etcd's view; `theirs` is the newest
     generation's cluster as a serving peer

@@ -234,7 +234,8 @@ def _in_force(view: View, memory: Memory, policy: Policy) -> str:
     for voters in view.voter_sets:
         free = [v for v in voters if not view.out(v)]
         unknown = all(view.evidence(v) is Evidence.UNKNOWN and v.name != view.o.me for v in free)
-        patient = not policy.recovery_waits and waited >= policy.recovery_patience
+        silences = [view.o.now - memory.heard[v.member_id] for v in free if v.member_id in memory.heard]
+        patient = not policy.recovery_waits and min([waited, *silences]) >= policy.recovery_patience
         excused = unknown and (patient or (view.orders != () and lossless(view)))
         if len(free) >= majority(len(voters)) or (free and not excused):
             return f"I4: {free[0].name} may take part in a quorum"

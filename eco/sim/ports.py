@@ -159,6 +159,8 @@ class StagePeers(Port):
         if there.now() - page.looked_at > STALE:
             raise Unavailable(f"the report of {instance.name} is old: its agent does not look any more")
         await self._return(there.name, ONE_ANSWER)
+        if there.name != instance.name:
+            raise Corrupt(f"{instance.address} answers as {there.name}, not {instance.name}")
         return page.report
 
     async def occupied(self, instance: Instance) -> bool:

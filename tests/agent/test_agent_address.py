@@ -9,8 +9,8 @@ from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 from msgspec.structs import replace
 
-from eco.agent.address import note, recall, struck_off
-from eco.core.model import Group, Instance, Presence, RegistryView, Voter
+from eco.agent.address import note, omitted, recall, struck_off
+from eco.core.model import Group, Instance, Presence, RegistryView, Roster, Voter
 from eco.core.sight import Known, Unknown
 from tests.core.scenes import founding
 
@@ -123,3 +123,16 @@ def test_voters_taken_off_a_written_list_are_remembered_where_they_were() -> Non
     assert (was.name, was.address, was.peer_port) == ("b", "fd00::2", 2)
     assert struck_off(registry, Known(Group(group.instances, 2))) == ()
     assert struck_off(Unknown("away"), Known(group)) == struck_off(registry, Unknown("away")) == ()
+
+
+def test_of_those_that_a_provider_omits_only_who_may_still_vote_is_asked() -> None:
+    """Not b, which was removed, nor c, which is gone."""
+    a, b, c, d, e = (Voter(name, f"m{name}", (f"http://{name}:2380",)) for name in "abcde")
+    rosters = (Roster(1, 1, "n", (a, c, d), "a", "", "", confirmed=True), Roster(1, 2, "o", (a, c, d, e), "a", "", ""))
+    registry = Known(RegistryView("r", "k", "", (founding(founders=(a, b, c, d)),), rosters))
+    listed = (Instance("a", "a", status_port=9),)
+
+    asked = omitted(registry, Known(Group(listed, 3, gone=("c",))))
+
+    assert [(each.address, each.status_port) for each in asked] == [("d", 9), ("e", 9)]
+    assert omitted(registry, Known(Group(listed, 1, operated=True))) == ()

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, TypeVar
 from msgspec.structs import replace
 
 from eco.agent import address
-from eco.agent.look import restorable
+from eco.agent.look import answering, restorable
 from eco.cli.calling import as_the_node
 from eco.cli.recover import disk
 from eco.core.model import Data, Disk, Observation, Stamp, Stopped
@@ -51,7 +51,9 @@ async def look(config: Config, registry: Registry, archive: Archive) -> Observat
         _sight(restorable(archive), DEADLINE),
         asyncio.gather(*(_sight(peers.ask(each, urgent=False), PEER_DEADLINE + 1) for each in listed)),
     )
-    probed = (*listed, *address.struck_off(registered, group))
+    unlisted = address.omitted(registered, group)
+    found = await answering(peers, unlisted, PEER_DEADLINE + 1)
+    probed = (*listed, *unlisted, *address.struck_off(registered, group))
     probes = await asyncio.gather(*(_sight(peers.occupied(each), PEER_DEADLINE + 1) for each in probed))
     mark = registered.value.registry_id if isinstance(registered, Known) else ""
     nothing = Disk(Stamp(NOBODY, NOBODY, NOBODY, cluster=config.cluster, registry_id=mark), Data.ABSENT)
@@ -63,7 +65,7 @@ async def look(config: Config, registry: Registry, archive: Archive) -> Observat
         disk=Known(nothing),
         process=Stopped(),
         registry=registered,
-        peers={each.name: report for each, report in zip(listed, reports, strict=True)},
+        peers={each.name: report for each, report in zip(listed, reports, strict=True)} | found,
         probes={each.name: probe for each, probe in zip(probed, probes, strict=True)},
         archive=archived,
     )

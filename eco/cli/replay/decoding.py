@@ -172,6 +172,7 @@ _MEMORY: dict[str, Read] = {
     "starts": _plain(tuple[float, ...]),
     "unserved_since": _plain(float | None),
     "leaderless_since": _plain(float | None),
+    "heard": _plain(dict[str, float]),
     "asked": _plain(float | None),
     "witnessed": _plain(bool),
     "rival": _plain(str),

@@ -1,0 +1,67 @@
+"""`recovery: available` goes on without a voter of which nothing is known, and without no other."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from eco.sim.stage import healthy
+from tests.sim.stories import AVAILABLE, WELL, generations, leave_only, told
+
+if TYPE_CHECKING:
+    from eco.sim.stage import Stage
+
+PATIENCE = AVAILABLE.recovery_patience
+
+
+async def unlisted_survivor(stage: Stage) -> None:
+    """Of two voters a is destroyed and b missing from the provider's list; a newcomer waits for longer than it would
+    for somebody who is silent."""
+    await stage.for_seconds(60.0)
+    stage.machines["b"].listed = False
+    await leave_only(stage, "b")
+    stage.add("n").start_agent()
+    await stage.for_seconds(2 * PATIENCE)
+
+
+def test_a_voter_that_the_provider_omits_is_asked_where_the_records_say_it_is() -> None:
+    async def story(stage: Stage) -> None:
+        await unlisted_survivor(stage)
+
+        assert generations(stage) == [1]
+        assert "b (it answers, and the provider does not list it" in stage.scene()
+        stage.machines["b"].list_again()
+        await stage.until(healthy("bn"), WELL, "well")
+
+    told("ab", story, policy=AVAILABLE)
+
+
+def test_a_voter_that_reboots_late_in_an_outage_gets_all_the_patience() -> None:
+    async def story(stage: Stage) -> None:
+        await stage.for_seconds(60.0)
+        b = stage.machines["b"]
+        b.set_paused(paused=True)
+        await leave_only(stage, "b")
+        stage.add("n").start_agent()
+        await stage.for_seconds(2 * PATIENCE)
+
+        b.lose_power()
+        await stage.for_seconds(PATIENCE / 2)
+
+        assert generations(stage) == [1]
+        b.power_on()
+        await stage.for_seconds(10.0)
+        b.set_paused(paused=False)
+        await stage.until(healthy("bn"), WELL, "well")
+
+    told("ab", story, policy=AVAILABLE)
+
+
+def test_an_omitted_voter_that_falls_silent_is_given_up_in_the_end() -> None:
+    async def story(stage: Stage) -> None:
+        await unlisted_survivor(stage)
+
+        stage.take_away("b", gone=False)
+
+        await stage.until(healthy("n"), PATIENCE + 60.0, "it goes on without")
+
+    told("ab", story, policy=AVAILABLE, loses=True)
