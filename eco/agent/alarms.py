@@ -19,7 +19,6 @@ if TYPE_CHECKING:
     from collections.abc import Callable
 
     from eco.core.model import Observation
-    from eco.core.policy import Policy
     from eco.ports import EtcdApi
 
 log = logging.getLogger(__name__)
@@ -37,7 +36,6 @@ class Alarms:
     lets the loop look again."""
 
     api: EtcdApi
-    policy: Policy
     now: Callable[[], float]
     changed: Callable[[], None]
     fills: Callable[[], str] = str
@@ -89,8 +87,8 @@ class Alarms:
         if view.full:
             trouble = f": {self.trouble}" if self.trouble else ""
             told.append(f"etcd refuses writes, its database is full (NOSPACE){trouble}{filled}")
-        elif tight(view, self.policy):
-            size = f"{view.mine.mine.db_in_use // MIB} of the {self.policy.quota // MIB} MiB that it may have"
+        elif tight(view):
+            size = f"{view.mine.mine.db_in_use // MIB} of the {view.quota // MIB} MiB that it may have"
             told.append(f"the database will soon be full: {size} are in use{filled}")
         if view.corrupt:
             told.append(
@@ -99,12 +97,12 @@ class Alarms:
         return tuple(told)
 
     def _relief(self, view: View) -> Relief | None:
-        return relief(view, self.policy, self._compacted)
+        return relief(view, self._compacted)
 
     def _unsampled(self, view: View) -> bool:
         """Whether it should be known, and is not, what fills the database."""
         old = self._filled is None or self.now() - self._filled[0] > SAMPLED
-        return old and (view.full or tight(view, self.policy))
+        return old and (view.full or tight(view))
 
     async def _relieve(self, view: View, due: Relief) -> str:
         """Do it; gives what is awaited then."""

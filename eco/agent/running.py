@@ -15,12 +15,10 @@ from datetime import UTC, datetime
 from functools import partial
 from typing import TYPE_CHECKING
 
-from msgspec.structs import replace
-
 from eco import __version__
 from eco.agent import address, signing, watchdog
 from eco.agent.access import Access
-from eco.agent.assembly import assemble, common_name, names, quota
+from eco.agent.assembly import assemble, common_name, names
 from eco.agent.backup import Backups, policies
 from eco.agent.certificates import Certificates, brought
 from eco.agent.claiming import GRACE
@@ -113,10 +111,9 @@ class Agent:
         self._started_at = self._world.now()
         self._journal = Journal(self._data.path / "eco" / "journal.jsonl")
         self._group_file = self._data.path / "eco" / "group.json"
-        policy = replace(config.policy, quota=quota(config.etcd))
         self._loop = Loop(
             world=self._world,
-            policy=policy,
+            policy=config.policy,
             journal=self._journal,
             check_interval=config.check_interval,
             show=self._show,
@@ -129,8 +126,7 @@ class Agent:
             changed=self._loop.has_news,
             wake=self._loop.wake,
         )
-        self._upkeep = Chores(self._world, config, policy, self._loop.has_news)
-        self._quota = policy.quota
+        self._upkeep = Chores(self._world, config, self._loop.has_news)
         self._certificates = Certificates(self._world.credentials, brought(config.etcd), self._address)
         self._notices = Notices(
             config.notify.webhook_file,
@@ -152,7 +148,6 @@ class Agent:
         self._metrics = Metrics(
             eco=__version__,
             etcd=str(self._world.binaries.version),
-            quota=policy.quota,
             backup=self._backups.shown,
             certificates=self._certificates.shown,
         )
@@ -365,7 +360,6 @@ class Agent:
             certificates=self._certificates.shown(),
             told=self._notices.marks,
             recent=self._journal.recent,
-            quota=self._quota,
             authority=self._world.authority,
             unlocks=self._sealing.unlocks,
         )

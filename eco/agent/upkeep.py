@@ -25,18 +25,17 @@ if TYPE_CHECKING:
     from eco.agent.world import World
     from eco.config import Config
     from eco.core.model import Observation
-    from eco.core.policy import Policy
 
 
 class Chores:
     """Whatever they find is in the next look; `changed` lets the loop look at once."""
 
-    def __init__(self, world: World, config: Config, policy: Policy, changed: Callable[[], None]) -> None:
+    def __init__(self, world: World, config: Config, changed: Callable[[], None]) -> None:
         database = config.etcd.data_dir / MEMBER / "snap" / "db"
         self._world = world
         self._window = config.maintenance.window
         self._config = config
-        self._alarms = Alarms(world.api, policy, world.now, changed, partial(_filling, database))
+        self._alarms = Alarms(world.api, world.now, changed, partial(_filling, database))
         self._comparing = Comparing(world.api, world.care, config.maintenance.compare_interval, world.now, changed)
         self._stirring = Stirring(world.api)
         self._last: Observation | None = None

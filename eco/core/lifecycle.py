@@ -14,7 +14,6 @@ from eco.core import apart, forgetting, membership, renewal, reseeding, seeding,
 from eco.core.decision import Memory, Situation
 from eco.core.model import Data, Member, Report, Running, Stopped
 from eco.core.policy import Policy
-from eco.core.sight import Known
 from eco.core.steps import (
     AddSelf,
     Adopt,
@@ -166,9 +165,9 @@ def _address(view: View) -> Step | None:
 def _speaks_otherwise(view: View, member: Member) -> bool:
     """Whether TLS was turned on or off among members, and my etcd may still run without that: under the new URL nobody
     would reach it."""
-    process, scheme = view.o.process, view.o.peer_url.partition(":")[0]
+    scheme = view.o.peer_url.partition(":")[0]
     changes = not any(url.startswith(f"{scheme}:") for url in member.peer_urls)
-    return changes and not (isinstance(process, Running) and view.o.setup == Known(process.setup))
+    return changes and (view.setups is None or view.outdated != ())
 
 
 def _relieve(view: View, memory: Memory, policy: Policy) -> Step | None:

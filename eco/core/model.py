@@ -526,10 +526,12 @@ class Exit(Enum):
 
 class Setup(Struct, frozen=True):
     """What an etcd is started with: its version (`etcd`), and a digest of everything else that it reads only then, by
-    name (flags, variables, the content of files)."""
+    name (flags, variables, the content of files). `quota` is the bytes that its database may have, 0 where the agent
+    that started it did not note them: so two are compared by `differing`."""
 
     etcd: str
     parts: Mapping[str, str] = field(default_factory=dict)
+    quota: int = 0
 
     def differing(self, other: Setup) -> tuple[str, ...]:
         """The names of what is not the same in both, sorted."""

@@ -42,8 +42,6 @@ class Policy(Struct, frozen=True):
     learner's log."""
     final_patience: float = 60.0
     """How long the last node to stop may take for the final snapshot, once its etcd has stopped; 0: none is taken."""
-    quota: int = 2 << 30
-    """Bytes that etcd's database may have before it refuses writes."""
     rewrite_share: float = 0.5
     """The part of a database that has to be free for it to be rewritten in a maintenance window; 0: none is."""
     rewrite_least: int = 256 << 20

@@ -37,7 +37,7 @@ def renewals(before: Running | None, setup: Setup | None, now: float) -> int:
     if before is None:
         return 0
     earlier = before.renewals if now - before.since < FORGOTTEN else 0
-    return earlier + (None not in (before.setup, setup) and before.setup != setup)
+    return earlier + bool(before.setup and setup and before.setup.differing(setup))
 
 
 def objection(then: str, now: str, members: Iterable[str], allowed: str = "") -> str:

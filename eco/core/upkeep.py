@@ -53,7 +53,7 @@ def wanted(view: View, policy: Policy) -> str:
     rested = view.o.now - process.since >= RESTED
     due = (
         upkeep.asked
-        or _at_quota(mine.mine, policy, full=view.full)
+        or _at_quota(mine.mine, view.quota, full=view.full)
         or (upkeep.window and rested and _wasteful(mine.mine, policy))
     )
     return WHY if due else ""
@@ -71,15 +71,15 @@ def _free(status: MemberStatus) -> int:
     return max(status.db_size - status.db_in_use, 0) if status.db_in_use else 0
 
 
-def _at_quota(status: MemberStatus, policy: Policy, *, full: bool) -> bool:
+def _at_quota(status: MemberStatus, quota: int, *, full: bool) -> bool:
     """Whether writes are, or are about to be, refused for room that is there. Once they are, any room counts."""
-    enough = not _filled(status, policy) if full else _free(status) >= GAIN * status.db_size
-    return status.db_size >= ROOM * policy.quota and enough
+    enough = not _filled(status, quota) if full else _free(status) >= GAIN * status.db_size
+    return status.db_size >= ROOM * quota and enough
 
 
-def _filled(status: MemberStatus, policy: Policy) -> bool:
+def _filled(status: MemberStatus, quota: int) -> bool:
     """Whether what is in use alone leaves no room."""
-    return (status.db_in_use or status.db_size) >= ROOM * policy.quota
+    return (status.db_in_use or status.db_size) >= ROOM * quota
 
 
 def _wasteful(status: MemberStatus, policy: Policy) -> bool:
@@ -109,7 +109,7 @@ class Await(Struct, frozen=True):
 Relief: TypeAlias = Compact | Disarm | Await
 
 
-def relief(view: View, policy: Policy, compacted: int) -> Relief | None:
+def relief(view: View, compacted: int) -> Relief | None:
     """What the leader's agent does for a full database; None when it is not full, or not mine to see to.
 
     `compacted` is the revision up to which this agent has compacted the history last.
@@ -119,21 +119,21 @@ def relief(view: View, policy: Policy, compacted: int) -> Relief | None:
     said = {view.name_of(member): view.status_of(member.id) for member in view.voters}
     # Who does not tell may never come back. If it does, and is full, it raises the alarm again.
     known = {name: status for name, status in said.items() if status is not None}
-    if all(status.db_size < ROOM * policy.quota for status in known.values()):
+    if all(status.db_size < ROOM * view.quota for status in known.values()):
         return Disarm()
     used = max(status.db_in_use or status.db_size for status in known.values())
-    if used >= TIGHT * policy.quota and view.mine.mine.revision > compacted:
+    if used >= TIGHT * view.quota and view.mine.mine.revision > compacted:
         return Compact(view.mine.mine.revision)
-    if filled := sorted(name for name, status in known.items() if _filled(status, policy)):
-        size = f"{used // MIB} of {policy.quota // MIB} MiB"
+    if filled := sorted(name for name, status in known.items() if _filled(status, view.quota)):
+        size = f"{used // MIB} of {view.quota // MIB} MiB"
         return Await(f"the keys themselves fill {', '.join(filled)} ({size}): delete some, or raise etcd.backend-quota")
     return Await("the members' databases are rewritten, one after the other")
 
 
-def tight(view: View, policy: Policy) -> bool:
+def tight(view: View) -> bool:
     """Whether what is in use comes close to the quota."""
     mine = view.mine.mine if view.mine is not None else None
-    return mine is not None and mine.db_in_use >= TIGHT * policy.quota
+    return mine is not None and mine.db_in_use >= TIGHT * view.quota
 
 
 # ---------------------------------------------------------------- a slow disk

@@ -57,6 +57,9 @@ class Evidence(Enum):
     UNKNOWN = "unknown"
 
 
+DEFAULT_QUOTA = 2 << 30
+"""Bytes (etcd's server/storage/quota.go)."""
+
 _WITH_DATA = frozenset({Holding.HOLDING, Holding.RUNNING})
 _STOPPED = frozenset({Holding.HOLDING, Holding.DAMAGED})
 
@@ -747,13 +750,20 @@ class View:
         return self.setups is not None and self.setups[0].etcd != self.setups[1].etcd
 
     @property
+    def quota(self) -> int:
+        """Bytes that my database may have: what etcd was started with, else what it would be, else its default."""
+        then = self.o.process.setup if isinstance(self.o.process, Running) else None
+        now = self.o.setup.value if isinstance(self.o.setup, Known) else None
+        return next((setup.quota for setup in (then, now) if setup is not None and setup.quota), DEFAULT_QUOTA)
+
+    @property
     def cramped(self) -> str:
         """Why etcd must not be started anew: with the room that it would be given every write would be refused."""
-        room = self.setups[1].parts.get("quota-backend-bytes", "") if self.setups else ""
+        room = self.setups[1].quota if self.setups else 0
         used = max((status.db_in_use for status in self._statuses), default=0)
-        if not room.isdecimal() or not 0 < int(room) <= used or "quota-backend-bytes" not in self.outdated:
+        if not 0 < room <= min(used, self.quota) or "quota-backend-bytes" not in self.outdated:
             return ""
-        mib = f"{int(room) >> 20} MiB now, and the keys fill {used >> 20}"
+        mib = f"{room >> 20} MiB now, and the keys fill {used >> 20}"
         return f"etcd.backend-quota is {mib}: etcd would take no write"
 
     @property

@@ -36,7 +36,8 @@ def setup(binaries: Binaries, settings: EtcdSettings, variables: Mapping[str, st
     parts = {name: value.encode() for name, value in flags.items()}
     parts |= {f"${name}": value.encode() for name, value in variables.items()}
     parts |= {f"the content of {path}": _read(path) for path in _read_once(flags)}
-    return Setup(str(binaries.version), {name: sha256(value).hexdigest()[:16] for name, value in parts.items()})
+    digests = {name: sha256(value).hexdigest()[:16] for name, value in parts.items()}
+    return Setup(str(binaries.version), digests, settings.quota_bytes or 0)
 
 
 def _read_once(flags: Mapping[str, str]) -> Iterator[str]:

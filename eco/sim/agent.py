@@ -238,7 +238,6 @@ class Agent:
             backup=self.backups.shown(),
             alarms=(*self.backups.alarms(), *self.alarms.told(), *self.loop.told()),
             recent=self.journal.recent,
-            quota=self.stage.policy.quota,
         )
         self.seen, self.decision = o, decision
         self._tell(decision)

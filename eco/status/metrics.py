@@ -59,22 +59,20 @@ class _Histogram:
 
 
 class Metrics:
-    """The numbers of one agent; `eco` is its version, `etcd` that of the binary it runs, `quota` the bytes that etcd's
-    database may have, `backup` tells how the snapshots fare, `certificates` are those in use, `wall` is the clock."""
+    """The numbers of one agent; `eco` is its version, `etcd` that of the binary it runs, `backup` tells how the
+    snapshots fare, `certificates` are those in use, `wall` is the clock."""
 
-    def __init__(  # noqa: PLR0913 -- each by its name
+    def __init__(
         self,
         *,
         eco: str,
         etcd: str = "",
-        quota: int = 0,
         backup: Callable[[], Backup | None] = lambda: None,
         certificates: Callable[[], tuple[Certificate, ...]] = tuple,
         wall: Callable[[], float] = time.time,
     ) -> None:
         self._eco = eco
         self._etcd = etcd
-        self._quota = quota
         self._wall = wall
         self._backup = backup
         self._certificates = certificates
@@ -162,7 +160,7 @@ class Metrics:
             yield _gauge("eco_members", "Members of the cluster.", roles, ("role",))
             yield _gauge("eco_database_size_bytes", "Size of this node's database.", {(): mine.mine.db_size})
             yield _gauge("eco_database_in_use_bytes", "Size of what is in use in it.", {(): mine.mine.db_in_use})
-            yield _gauge("eco_database_quota_bytes", "Size at which etcd refuses writes.", {(): self._quota})
+            yield _gauge("eco_database_quota_bytes", "Size at which etcd refuses writes.", {(): view_of(o).quota})
             raised: dict[tuple[str, ...], float] = {
                 (alarm,): float(any(alarm in error for error in mine.mine.errors)) for alarm in ETCDS_ALARMS
             }

@@ -150,7 +150,6 @@ def compose(  # noqa: PLR0913 -- what the two values do not say, each by its nam
     certificates: tuple[Certificate, ...] = (),
     told: tuple[str, ...] = (),
     recent: tuple[Told, ...] = (),
-    quota: int | None = None,
     authority: int = 0,
     unlocks: bool = False,
 ) -> Page:
@@ -192,7 +191,7 @@ def compose(  # noqa: PLR0913 -- what the two values do not say, each by its nam
         members=_member_rows(seen) if seen is not None else (),
         instances=_instance_rows(o.group.value, o, report) if isinstance(o.group, Known) else (),
         recent=recent,
-        quota=quota,
+        quota=view_of(o).quota,
         unknown=unknown(o),
     )
 

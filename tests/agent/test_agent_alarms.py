@@ -13,7 +13,6 @@ from msgspec.structs import replace
 from eco import clock
 from eco.agent.alarms import Alarms
 from eco.core import model as m
-from eco.core.policy import Policy
 from eco.core.sight import Known
 from eco.errors import Unavailable
 from eco.etcd.client import EtcdClient
@@ -52,8 +51,9 @@ class Full:
         with pytest.raises(Unavailable, match="space exceeded"):
             await fill()
 
-    async def look(self) -> m.Observation:
-        return await observed(self.client, self.server, 1, m.Origin.NOTHING)
+    async def look(self, quota: int = QUOTA) -> m.Observation:
+        o = await observed(self.client, self.server, 1, m.Origin.NOTHING)
+        return replace(o, setup=Known(m.Setup("", quota=quota)))
 
     async def rewritten(self) -> None:
         """What the agent does to it in its turn."""
@@ -65,9 +65,9 @@ class Full:
         self.server.start()
         await self.server.served(self.client)
 
-    def alarms(self, quota: int = QUOTA) -> Alarms:
+    def alarms(self) -> Alarms:
         database = self.server.directory / "member" / "snap" / "db"
-        return Alarms(self.client, Policy(quota=quota), clock.now, lambda: None, partial(filling, database))
+        return Alarms(self.client, clock.now, lambda: None, partial(filling, database))
 
 
 @pytest.fixture
@@ -100,9 +100,9 @@ async def test_room_is_made_where_history_fills_a_database(full: Full) -> None:
 async def test_where_the_keys_themselves_fill_it_a_person_is_told_which(full: Full) -> None:
     await full.fill(keys=1000)
     # etcd stops somewhere below its quota: what is left of the file may be a little smaller than that.
-    alarms = full.alarms(QUOTA // 2)
+    alarms = full.alarms()
     for _ in range(2):
-        alarms.seen(await full.look())
+        alarms.seen(await full.look(QUOTA // 2))
         await alarms.turn()
 
     assert [kind for _, kind in await full.client.alarms(full.server.urls)] == ["NOSPACE"]

@@ -271,7 +271,7 @@ def test_a_quota_that_the_keys_fill_already_is_told_and_not_brought_into_force(m
     o = observation(mine_is_due)
     assert isinstance(o.mine, Known)
     filled = replace(o.mine.value, mine=replace(o.mine.value.mine, db_size=5 << 30, db_in_use=5 << 30))
-    less = Setup(OLD.etcd, {**OLD.parts, "quota-backend-bytes": str(mib << 20)})
+    less = Setup(OLD.etcd, {**OLD.parts, "quota-backend-bytes": "a digest"}, mib << 20)
 
     decision = settled(replace(outdated(o), mine=Known(filled), setup=Known(less)))
 

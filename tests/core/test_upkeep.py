@@ -14,7 +14,7 @@ from eco.core.model import Comparison, Intent, Running, Setup, Stopped, Upkeep
 from eco.core.sight import Known, Unknown
 from eco.core.steps import Hold, MoveLeader, RemoveMember, Restart, Rewrite, Start, WriteRoster
 from eco.core.vetting import vet
-from eco.core.view import View
+from eco.core.view import DEFAULT_QUOTA, View
 from tests.core.test_renewal import OLD, POLICY, WELL, alone, leader, mine_is_due, settled, without
 from tests.core.worlds import NOW, Book, Mine, Peer, Says, Seat, Where, World, observation
 
@@ -153,12 +153,12 @@ def test_a_full_database_is_compacted_only_where_rewriting_makes_no_room(
     size: int, used: int, errors: tuple[str, ...], due: room.Relief | None
 ) -> None:
     o = with_database(observation(leader), size, used, *errors, revision=7)
-    assert room.relief(View(o), POLICY, 0) == due
+    assert room.relief(View(o), 0) == due
 
 
 def test_a_person_is_told_where_the_keys_themselves_fill_it() -> None:
     o = with_database(observation(leader), 2 * GIB, 2 * GIB, *FULL, revision=7)
-    told = room.relief(View(o), POLICY, 7)
+    told = room.relief(View(o), 7)
     assert isinstance(told, room.Await)
     assert "the keys themselves fill a, b, c" in told.because
 
@@ -166,8 +166,8 @@ def test_a_person_is_told_where_the_keys_themselves_fill_it() -> None:
 def test_what_fills_a_database_is_either_free_to_be_given_back_or_a_persons_matter() -> None:
     for size in range(90, 101):
         for used in range(80, size + 1):
-            sizes = (size * POLICY.quota // 100 + 1, used * POLICY.quota // 100 + 1, *FULL)
-            due = room.relief(View(with_database(observation(leader), *sizes, revision=7)), POLICY, 7)
+            sizes = (size * DEFAULT_QUOTA // 100 + 1, used * DEFAULT_QUOTA // 100 + 1, *FULL)
+            due = room.relief(View(with_database(observation(leader), *sizes, revision=7)), 7)
             assert isinstance(due, room.Await)
             rewritten = isinstance(settled(with_database(observation(mine_is_due), *sizes)).step, Rewrite)
             assert rewritten is ("the keys themselves" not in due.because), (size, used)
@@ -176,8 +176,8 @@ def test_what_fills_a_database_is_either_free_to_be_given_back_or_a_persons_matt
 def test_a_full_cluster_awaits_no_dead_member() -> None:
     """It would refuse writes for ever where nobody takes its place. One that comes back full raises the alarm anew."""
     o = with_database(observation(leader), GIB, GIB, *FULL)
-    assert room.relief(View(replace(o, mine=without(o, "mc"))), POLICY, 0) == room.Disarm()
-    assert room.relief(View(with_database(observation(mine_is_due), GIB, GIB, *FULL)), POLICY, 0) is None
+    assert room.relief(View(replace(o, mine=without(o, "mc"))), 0) == room.Disarm()
+    assert room.relief(View(with_database(observation(mine_is_due), GIB, GIB, *FULL)), 0) is None
 
     o = with_database(observation(mine_is_due), 2 * GIB, GIB, *FULL)
     o = replace(o, mine=without(o, "mc"), peers={**o.peers, "c": Unknown("no answer")})

@@ -143,6 +143,41 @@ def test_keys_that_fill_a_database_are_told_with_their_beginning_and_left_alone_
     fleet.judge()
 
 
+def allowed(fleet: Fleet, quota: str) -> None:
+    """Another quota stands in the files, and the agents alone are started again."""
+    for node in fleet.nodes.values():
+        node.extra = {"etcd": {"backend-quota": quota}}
+        fleet.configure(node)
+        node.kill_agent()
+
+
+def quotas(fleet: Fleet) -> set[int]:
+    """In MiB, as the agents show them."""
+    return {node.status().get("quota", 0) >> 20 for node in fleet.nodes.values()}
+
+
+def test_a_quota_below_what_the_keys_fill_is_refused_and_a_larger_one_ends_nospace_row49(
+    new_fleet: Callable[..., Fleet],
+) -> None:
+    fleet = new_fleet(extra={"etcd": {"backend-quota": "40Mi"}}).born()
+    numbers, still = iter(range(1000)), untouched(fleet)
+    assert not any(fills_up(fleet["a"], f"large/{next(numbers)}") for _ in range(27))
+
+    allowed(fleet, "24Mi")
+
+    eventually(lambda: told(fleet, "etcd would take no write"), WAITS, "it is refused", explain=fleet.picture)
+    throughout(still, WAITS, "nobody is restarted")
+    assert quotas(fleet) == {40}
+    eventually(lambda: fills_up(fleet["a"], f"large/{next(numbers)}"), WAITS, "the database is full")
+
+    allowed(fleet, "128Mi")
+
+    eventually(lambda: quotas(fleet) == {128}, ROOM, "each has the larger one", explain=fleet.picture)
+    fleet.healthy(within=WAITS)
+    fleet.ledger.flowing(within=WAITS)
+    fleet.judge()
+
+
 # ---------------------------------------------------------------- CORRUPT
 
 

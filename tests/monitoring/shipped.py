@@ -78,7 +78,6 @@ def scraped(  # noqa: PLR0913 -- each by its name
     metrics = Metrics(
         eco="0.1.0",
         etcd="3.6.14",
-        quota=2**31,
         backup=lambda: backup,
         certificates=lambda: (certificate,),
         wall=lambda: 0.0,

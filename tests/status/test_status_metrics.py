@@ -180,7 +180,7 @@ def test_a_certificate_is_overdue_when_its_alarm_says_so() -> None:
 
 def test_a_full_database_shows_its_size_its_quota_and_etcds_alarm() -> None:
     status = status_of("10", db_size=2**31, errors=("memberID:1 alarm:NOSPACE ",))
-    metrics = Metrics(eco="0.1.0", quota=2**31)
+    metrics = Metrics(eco="0.1.0")
     metrics.record(healthy(mine=Known(Cluster(status, MEMBERS, readable=True))), decision(), 0.02)
     assert value(metrics, "eco_database_size_bytes") == value(metrics, "eco_database_quota_bytes") == 2**31
     assert value(metrics, "eco_etcd_alarm", alarm="NOSPACE") == 1

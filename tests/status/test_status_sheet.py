@@ -9,7 +9,7 @@ import pytest
 from msgspec.structs import replace
 
 from eco.core.decision import Situation
-from eco.core.model import Work
+from eco.core.model import Setup, Work
 from eco.core.sight import Known, Unknown
 from eco.core.steps import Hold
 from eco.status.certificates import Certificate
@@ -85,7 +85,9 @@ def test_it_shows_decisions_refusals_quota_and_certificates() -> None:
         "2026-01-02T03:04:05.678+00:00", "SERVING", "Promote", "c has caught up", "done: a voter", ("I5: no",)
     )
     told = page_of(
-        recent=(decided,), quota=2**21, certificates=(Certificate("node", "a", "main", 0.0, 4e9, "node.pem"),)
+        healthy(setup=Known(Setup("", quota=2**21))),
+        recent=(decided,),
+        certificates=(Certificate("node", "a", "main", 0.0, 4e9, "node.pem"),),
     )
     said = shown(sheet(told))
     assert "03:04:05 Promote c has caught up → done: a voter refused: I5: no" in said
