@@ -42,7 +42,7 @@ eco:
   # hold may be lost, and that is reported. A node whose own volume is not mounted begins nothing on
   # another one in its place, until a person says that it is lost (eco recover --lost).
   #recovery: safest
-  # How long an available recovery waits for them. At least 10s.
+  # How long an available recovery waits for them, from when each was last heard. At least 10s.
   #recovery-patience: 5m
 
   # The IP address on which etcd (2379, 2380, 2381) and eco's status page (2378) listen. Empty: the

@@ -107,10 +107,11 @@ class Looker:
         serves = isinstance(mine, Known) and mine.value.readable
         theirs = NOT_SERVED if serves else await self._theirs(peers, known, deadline)
         served = serves or isinstance(theirs, Known)
-        unlisted = () if served else omitted(registry, group)
-        probes, found, archive = await asyncio.gather(
-            _instead({}) if served else self._probes(disk, registry, group, (*known, *unlisted), deadline),
-            answering(self.world.peers, unlisted, deadline),
+        if not served and (unlisted := omitted(registry, group)):
+            peers |= await answering(self.world.peers, unlisted, deadline)
+            known += tuple(each for each in unlisted if each.name in peers)
+        probes, archive = await asyncio.gather(
+            _instead({}) if served else self._probes(disk, registry, group, known, deadline),
             _instead(NOT_ASKED) if served else self._snapshots(disk, registry, deadline),
         )
         process, work = self.world.child.look(), self.world.restoring.work
@@ -126,7 +127,7 @@ class Looker:
             process=process,
             registry=registry,
             instance=instance,
-            peers=peers | found,
+            peers=peers,
             probes=probes,
             mine=mine,
             theirs=theirs,

@@ -761,7 +761,7 @@ class View:
         """Why etcd must not be started anew: with the room that it would be given every write would be refused."""
         room = self.setups[1].quota if self.setups else 0
         used = max((status.db_in_use for status in self._statuses), default=0)
-        if not 0 < room <= min(used, self.quota) or "quota-backend-bytes" not in self.outdated:
+        if not 0 < room <= used or "quota-backend-bytes" not in self.outdated:
             return ""
         mib = f"{room >> 20} MiB now, and the keys fill {used >> 20}"
         return f"etcd.backend-quota is {mib}: etcd would take no write"

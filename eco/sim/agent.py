@@ -96,7 +96,7 @@ class Agent:
         self.backups = Backups(
             self.world, Schedule(interval=stage.snapshots_every), Retention(), self.loop.has_news, self.loop.wake
         )
-        self.alarms = Alarms(self.world.api, stage.policy, self.world.now, self.loop.has_news)
+        self.alarms = Alarms(self.world.api, self.world.now, self.loop.has_news)
         self.started_at = self.world.now()
         self.task: asyncio.Task[int] | None = None
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 from tests.mutants.mutant import mutant
 
 STAGE, RECOVERIES = "tests/sim/test_stage.py::test_", "tests/sim/test_traces_of_recoveries.py::test_"
+UNLISTED = "tests/sim/test_unlisted_voters.py::test_"
 
 FOUND = (
     mutant(
@@ -48,5 +49,19 @@ FOUND = (
         "address already in use|cannot assign requested address",
         "address already in use",
         "tests/etcd/test_exits.py::test_the_line_etcd_died_of_tells_why",
+    ),
+    mutant(
+        "found: a voter that the provider omits is not asked",
+        "eco/agent/look.py",
+        "if not served and (unlisted := omitted(registry, group)):",
+        "if unlisted := ():",
+        f"{UNLISTED}a_voter_that_the_provider_omits_is_asked_where_the_records_say_it_is",
+    ),
+    mutant(
+        "found: patience with a voter runs out while it is heard",
+        "eco/core/memory.py",
+        "heard=_heard(view, memory),",
+        "",
+        f"{UNLISTED}a_voter_that_reboots_late_in_an_outage_gets_all_the_patience",
     ),
 )
