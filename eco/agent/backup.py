@@ -22,6 +22,7 @@ from typing import TYPE_CHECKING
 from zlib import crc32
 
 from eco.agent.receipts import Receipts
+from eco.core.agreement import doubted
 from eco.core.instants import instant
 from eco.core.model import Origin, Running
 from eco.core.retention import Retention, expired
@@ -50,7 +51,7 @@ if TYPE_CHECKING:
 
     from eco.agent.world import World
     from eco.config.model import SnapshotConfig
-    from eco.core.model import ArchiveView, MemberStatus, Observation, Snapshot
+    from eco.core.model import ArchiveView, Id, MemberStatus, Observation, Snapshot
     from eco.core.schedule import After
     from eco.status.asked import SnapshotRequest
 
@@ -127,6 +128,8 @@ class Backups:
         self._untidy, self._short = "", 0
         self._receipts = Receipts()
         self._wanted, self._standing = False, ""
+        self._doubted: frozenset[Id] = frozenset()
+        self._doubted_at: float | None = None
         self.passed = 0, 0
         """As `Upkeep` has it."""
 
@@ -140,6 +143,8 @@ class Backups:
         if view.serving and (self._begun is None or self._begun[0] != view.generation):
             self._begun = (view.generation, self._now())
             self._checked = None
+        if fresh := doubted(view) - self._doubted:
+            self._doubted, self._doubted_at = self._doubted | fresh, self._now()
         if _ends(o) and not wanted and self._limit is not None and not self._limit.expired():
             self._limit.reschedule(0)  # etcd's end would wait for the stream's
         self._woken.set()
@@ -205,7 +210,8 @@ class Backups:
         status = await self._up_to_date(view)
         newest, decided = self._newest(view), self._decided(view, status)
         self.passed = passed(newest, status)
-        if newest is not None and (isinstance(decided, Unchanged) or (asked and covers(newest, status))):
+        enough = asked and newest is not None and covers(newest, status) and not self._is_suspect(newest)
+        if newest is not None and (isinstance(decided, Unchanged) or enough):
             return self._unchanged(newest)
         if asked or (mine and isinstance(decided, Take)):
             because = decided.because if isinstance(decided, Take) else "somebody asked for it"
@@ -235,8 +241,14 @@ class Backups:
 
     def _decided(self, view: View, status: MemberStatus) -> Take | Unchanged | Wait:
         newest = self._newest(view)
+        if newest is not None and self._is_suspect(newest):
+            return Take("the members' data differed after the newest was taken")
         checked = self._checked_at(newest)
         return choose(newest, status, checked=checked, now=self._now(), after=self._after)
+
+    def _is_suspect(self, snapshot: Snapshot) -> bool:
+        """Whether it may be of wrong data, which nobody had noticed by then."""
+        return self._doubted_at is not None and (instant(snapshot.taken_at) or 0.0) < self._doubted_at
 
     def _unchanged(self, newest: Snapshot) -> SnapshotOutcome:
         if self._checked is None or self._checked[0] != newest.key:
@@ -250,6 +262,8 @@ class Backups:
     async def _save(self, view: View, status: MemberStatus, because: str) -> SnapshotOutcome:
         if any("CORRUPT" in error for error in status.errors):
             raise Refused("etcd has raised the alarm CORRUPT: no snapshot is taken of data that may be wrong")
+        if view.my_id in doubted(view):
+            raise Refused("the data of this member differs from another's: no snapshot is taken of what may be wrong")
         patience = max(self.least, status.db_size / PACE)
         log.info("Taking a snapshot: %s.", because, extra={"event": "snapshot.begins"})
         self._failed_saving = True
@@ -265,7 +279,7 @@ class Backups:
                 self._limit = None
         said = _told(snapshot, seconds())
         log.info("A snapshot is taken: %s.", said, extra={"event": "snapshot.done", "key": snapshot.key})
-        self._taken, self._duration = self._taken + 1, seconds()
+        self._taken, self._duration, self._doubted_at = self._taken + 1, seconds(), None
         self._recovered()
         await self._tidy()
         return SnapshotOutcome(said, snapshot=snapshot, seconds=round(seconds(), 3))

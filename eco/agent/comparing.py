@@ -12,7 +12,7 @@ from contextlib import suppress
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
-from eco.core.agreement import Agreement, agreement
+from eco.core.agreement import Agreement, agreement, suspects
 from eco.core.model import Comparison
 from eco.core.setups import minor
 from eco.core.view import View, view_of
@@ -53,6 +53,8 @@ class Comparing:
         """A new look."""
         view = self._last = view_of(o)
         self._led = (self._led if self._led is not None else o.now) if view.leading else None
+        if o.upkeep.suspects and self._lapsed(view):
+            self.care.note(suspects=())
         if self._due(view):
             self._woken.set()
 
@@ -79,7 +81,14 @@ class Comparing:
         log.log(level, told, compared[-1].revision, said.value, extra={"event": "data.compared", "outcome": said.value})
         self._not_before = self.now() + (self.interval if said is Agreement.SAME else min(self.interval, AGAIN))
         self.care.note(compared=compared)
+        if said is not Agreement.UNKNOWN:
+            self.care.note(suspects=suspects(compared[-1], voters))
         self.changed()
+
+    def _lapsed(self, view: View) -> bool:
+        """Whether a suspicion is old, and another's to renew, or of members that are not the same any more."""
+        stands = view.leading and {*view.o.upkeep.suspects} <= {member.id for member in view.voters}
+        return not stands and self.now() >= self._not_before
 
     def _due(self, view: View) -> bool:
         if not self.interval or len(view.voters) == 1 or self.now() < self._not_before or not view.o.upkeep.window:

@@ -47,6 +47,17 @@ def odd_one(view: View) -> Id:
     return next(iter(first)) if len(first) == 1 and all(other == first for other in others) else ""
 
 
+def suspects(comparison: Comparison, voters: frozenset[Id]) -> tuple[Id, ...]:
+    """Whose data may be wrong, sorted: who differs from a majority, and everybody where no majority agrees."""
+    different = agreement(comparison, voters) is Agreement.DIFFERENT
+    return tuple(sorted(_outliers(comparison, voters) or voters)) if different else ()
+
+
+def doubted(view: View) -> frozenset[Id]:
+    """The suspects of any agent that has compared lately. No snapshot is taken of their data."""
+    return frozenset(view.o.upkeep.suspects).union(*(report.suspects for report in view.reports.values()))
+
+
 def _outliers(comparison: Comparison, voters: frozenset[Id]) -> frozenset[Id]:
     told = {member: digest for member, digest in comparison.digests.items() if member in voters}
     ranked = Counter(told.values()).most_common(1)

@@ -627,7 +627,8 @@ class Upkeep(Struct, frozen=True):
     the last two comparisons of the members' data, made by the leader's agent one right after the other. `saved` is
     when the newest snapshot was last known to hold everything, on the observation's clock; `saves`: there are any.
     `passed` are generation and raft index of a snapshot that goes further than the very cluster that it was taken of.
-    `contested`: somebody else counts in the registry as the leader's agent, while I am that.
+    `contested`: somebody else counts in the registry as the leader's agent, while I am that. `suspects` are the members
+    whose data those comparisons have put in doubt.
     """
 
     rewriting: bool = False
@@ -640,6 +641,7 @@ class Upkeep(Struct, frozen=True):
     saved: float | None = None
     passed: tuple[int, int] = (0, 0)
     contested: bool = False
+    suspects: tuple[Id, ...] = ()
 
 
 # ---------------------------------------------------------------- peers
@@ -735,6 +737,8 @@ class Report(Struct, frozen=True):
     """Who is to be there by the list that a person writes for it; nobody where there is no such list."""
     unlocks: bool = False
     """It can open what another node has locked in the store."""
+    suspects: tuple[Id, ...] = ()
+    """The members whose data may be wrong, by its last comparison."""
 
 
 # ---------------------------------------------------------------- the whole

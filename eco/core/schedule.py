@@ -3,7 +3,7 @@
 **Who** follows from what everybody sees: a voter that follows the leader and whose agent lives, first by
 name, one whose own attempts fail after all others, the leader only when nobody else is left; and while one is
 under way, whoever takes it. Where two nodes see different things for a moment, both may take one, which
-costs a little work and harms nobody.
+costs a little work and harms nobody. It is never a member whose data a comparison has put in doubt.
 
 **When** follows from the store: the newest snapshot of this generation says when it was taken, whoever took it.
 So a handover neither skips nor doubles, nothing has to be remembered, and a generation that has none yet (after a
@@ -26,6 +26,7 @@ from zlib import crc32
 
 from msgspec import Struct
 
+from eco.core.agreement import doubted
 from eco.core.instants import instant
 
 if TYPE_CHECKING:
@@ -73,8 +74,8 @@ def owner(view: View, *, saving: bool, failing: bool) -> str:
 
 
 def _candidates(view: View, *, saving: bool, failing: bool) -> list[tuple[bool, bool, bool, str]]:
-    found = []
-    for member in view.voters if view.serving else ():
+    found, unsound = [], doubted(view)
+    for member in (m for m in view.voters if view.serving and m.id not in unsound):
         name = view.name_of(member)
         leads = view.mine is not None and member.id == view.mine.mine.leader
         if member.id == view.my_id and _present(view):

@@ -275,6 +275,7 @@ def _report(o: Observation, d: Decision, holding: Holding, *, volume: str, waiti
         equipped=is_equipped(in_force(o)),
         adrift=view.adrift,
         listed=view.wanted,
+        suspects=o.upkeep.suspects,
     )
 
 

@@ -802,3 +802,34 @@ def test_what_nobody_followed_at_the_end_of_a_last_snapshot_was_never_there(term
     status = m.MemberStatus("a", "c1", "a", 5, 100, 100, 90, is_learner=False)
     last = m.Snapshot("key", 140, 1, generation=2, consistent_index=150, term=term, cluster_id="c1")
     assert passed(last, status) == told
+
+
+# ------------------------------------------------------------------ data that differs
+
+
+def suspecting(*members: str) -> m.Report:
+    """What the leader's agent says after a comparison."""
+    return m.Report("b", "ib", "n", "SERVING", "", m.Holding.RUNNING, member_id="b", serving=True, suspects=members)
+
+
+@pytest.mark.parametrize(("suspects", "owner"), [("a", "c"), ("abc", "")])
+async def test_none_is_taken_of_data_that_is_in_doubt(stage: Stage, suspects: str, owner: str) -> None:
+    o = stage.look(suspecting(*suspects))
+
+    await stage.turn(o)
+    stage.backups.seen(o, wanted=True)
+    await stage.backups.turn()
+
+    assert await stage.taken() == []
+    assert stage.backups.shown().owner == owner
+    assert "differs from another's" in stage.backups.shown().trouble
+
+
+async def test_one_more_is_taken_at_once_when_another_members_data_is_found_to_differ(stage: Stage) -> None:
+    await stage.turn()
+    stage.time.passed += 60
+
+    for _ in range(3):
+        await stage.turn(stage.look(suspecting("c")))
+
+    assert await stage.taken() == [41, 41]

@@ -270,6 +270,30 @@ def test_a_member_whose_data_was_altered_is_found_by_comparing_and_replaced_row1
     fleet.judge()
 
 
+def test_where_no_majority_agrees_no_snapshot_is_taken_until_a_person_has_chosen_row50(
+    new_fleet: Callable[..., Fleet],
+) -> None:
+    often = {"maintenance": {"compare-interval": "3s"}, "snapshot": {"interval": "2s", "ttl": "1h"}}
+    fleet = new_fleet("ab", extra=QUICK | often).born()
+    node = fleet.followers()[0]
+
+    altered(fleet, node)
+
+    def nobody_takes_them() -> bool:
+        shown = [each.status().get("backup", {}) for each in fleet.nodes.values()]
+        return all((backup.get("owner"), backup.get("saving")) == ("", None) for backup in shown)
+
+    eventually(lambda: told_by_one(fleet, "a person has to choose"), ROOM, "it is told", explain=fleet.picture)
+    eventually(nobody_takes_them, WAITS, "both have heard of it")
+    before = snapshots(fleet)
+    throughout(lambda: snapshots(fleet) == before, NOTHING_HAPPENS, "no snapshot is taken")
+    destroy([node])
+    node.revive()
+    eventually(lambda: snapshots(fleet) != before, ROOM, "they are taken again", explain=fleet.picture)
+    fleet.healthy(within=STRENGTH)
+    fleet.judge()
+
+
 def test_a_member_that_etcd_calls_corrupt_is_replaced_and_the_alarm_is_left_to_a_person_row50(
     new_fleet: Callable[..., Fleet],
 ) -> None:
