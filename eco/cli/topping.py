@@ -4,6 +4,8 @@ import asyncio
 import time
 from collections.abc import AsyncIterator, Iterable, Mapping
 from contextlib import suppress
+from http import HTTPStatus
+from itertools import count
 from ssl import SSLContext
 
 import typer
@@ -19,18 +21,19 @@ from eco.cli.console import Output, console, fail, say_json
 from eco.cli.exits import Exit
 from eco.cli.options import DEFAULT, ConfigOption, OutputOption, configuration
 from eco.cli.text import printable
-from eco.config import Config
+from eco.cli.watching import ANEW, PACE
+from eco.config import Config, loading
 from eco.core.sight import Known, Sight, Unknown
 from eco.errors import EcoError
 from eco.status.brief import size
 from eco.status.client import get
 from eco.tls import contexts
 
-PACE = 1.0
-"""Seconds between two looks."""
 DEADLINE = 3.0
 MOST = 4 << 20
 """Bytes of metrics that are read of one etcd: it shows every method of its API in a dozen lines."""
+LARGEST = 1 << 64
+"""No figure of etcd's is beyond this; the format knows infinity, and what is no number."""
 
 CHANGES, REQUESTS = "etcd_server_proposals_applied_total", "grpc_server_handled_total"
 SYNCED, SYNCS = "etcd_disk_wal_fsync_duration_seconds_sum", "etcd_disk_wal_fsync_duration_seconds_count"
@@ -69,11 +72,7 @@ def top(config: ConfigOption = DEFAULT, output: OutputOption = Output.TEXT) -> N
 
 
 async def _top(config: Config, output: Output) -> None:
-    try:
-        group = await config.provider.look()
-    finally:
-        await config.provider.close()
-    loads = _loads({each.name: each.address for each in group.instances}, config.etcd.metrics_port, _context(config))
+    loads = _loads(config)
     if output is Output.TEXT and console().is_terminal:
         with Live(console=console(), auto_refresh=False, screen=True) as live:
             async for now in loads:
@@ -87,14 +86,28 @@ async def _top(config: Config, output: Output) -> None:
         raise typer.Exit(Exit.NOBODY)
 
 
-async def _loads(places: Mapping[str, str], port: int, tls: SSLContext | None) -> AsyncIterator[dict[str, Sight[Load]]]:
-    """What each does, every second."""
-    before, began = await _look(places, port, tls), time.monotonic()
-    while True:
+async def _loads(config: Config) -> AsyncIterator[dict[str, Sight[Load]]]:
+    """What each does, every second. Nodes come and go meanwhile, and certificates end."""
+    places, tls = await _places(config), _context(config)
+    before, began = await _look(places, tls), time.monotonic()
+    for turn in count(1):
         await asyncio.sleep(PACE)
-        now, ended = await _look(places, port, tls), time.monotonic()
-        yield {name: load(before[name], now[name], ended - began) for name in places}
+        now, ended = await _look(places, tls), time.monotonic()
+        yield {name: load(before[name], now[name], ended - began) for name in now if name in before}
         before, began = now, ended
+        if turn % ANEW == 0:
+            with suppress(EcoError):
+                fresh = loading.load(config.path, runs=False)
+                places, tls = await _places(fresh), _context(fresh)
+
+
+async def _places(config: Config) -> dict[str, tuple[str, int]]:
+    """Where each etcd shows its metrics: to its clients, where it has no port for them."""
+    try:
+        group = await config.provider.look()
+    finally:
+        await config.provider.close()
+    return {each.name: (each.address, config.etcd.metrics_port or each.client_port) for each in group.instances}
 
 
 def _context(config: Config) -> SSLContext | None:
@@ -105,8 +118,8 @@ def _context(config: Config) -> SSLContext | None:
     return contexts.brought(mine.cert_file, mine.key_file, mine.trusted_ca_file)
 
 
-async def _look(places: Mapping[str, str], port: int, tls: SSLContext | None) -> dict[str, Sight[Mapping[str, float]]]:
-    seen = await asyncio.gather(*(_ask(address, port, tls) for address in places.values()))
+async def _look(places: Mapping[str, tuple[str, int]], tls: SSLContext | None) -> dict[str, Sight[Mapping[str, float]]]:
+    seen = await asyncio.gather(*(_ask(address, port, tls) for address, port in places.values()))
     return dict(zip(places, seen, strict=True))
 
 
@@ -115,6 +128,8 @@ async def _ask(address: str, port: int, tls: SSLContext | None) -> Sight[Mapping
         response = await get(address, port, "/metrics", deadline=DEADLINE, max_body=MOST, ssl=tls)
     except EcoError as fault:
         return Unknown(str(fault))
+    if response.status != HTTPStatus.OK:
+        return Unknown(f"{address} shows no metrics on port {port}: status {response.status}")
     return Known(numbers(response.body.decode(errors="replace").splitlines()))
 
 
@@ -125,7 +140,8 @@ def numbers(lines: Iterable[str]) -> dict[str, float]:
         name = line.partition("{")[0].partition(" ")[0]
         if name in READ:
             with suppress(ValueError):
-                sums[name] += float(line.rpartition(" ")[2])
+                value = float(line.rpartition(" ")[2])
+                sums[name] += value if 0 <= value < LARGEST else 0.0
     return sums
 
 

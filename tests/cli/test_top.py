@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 from rich.console import Console
 
-from eco.cli.topping import load, numbers, picture
+from eco.cli.topping import CPU, DATABASE, MEMORY, load, numbers, picture
 from eco.core.sight import Known, Unknown
 from tests.cli.conftest import configure
 
@@ -38,7 +38,8 @@ def test_a_load_is_what_has_grown_in_a_second() -> None:
 
 
 def test_an_etcd_that_began_anew_has_no_negative_load_and_nonsense_is_none() -> None:
-    seen = load(Known(numbers(NOW.splitlines())), Known(numbers(["process_cpu_seconds_total x", "{", ""])), 1.0)
+    nonsense = [f"{CPU} x", "{", "", f"{MEMORY} NaN", f"{DATABASE} +Inf"]
+    seen = load(Known(numbers(NOW.splitlines())), Known(numbers(nonsense)), 1.0)
     assert isinstance(seen, Known)
     assert (seen.value.changes, seen.value.cpu) == (0.0, 0.0)
 
