@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import sys
+from contextlib import ExitStack
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
@@ -67,8 +68,9 @@ def new_fleet(tmp_path: Path, request: pytest.FixtureRequest) -> Iterator[Callab
         return fleet
 
     yield make
-    for fleet in made:
-        conclude(fleet, failed=has_failed(request))
+    with ExitStack() as each:
+        for fleet in reversed(made):
+            each.callback(conclude, fleet, failed=has_failed(request))
 
 
 @pytest.fixture

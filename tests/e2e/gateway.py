@@ -17,6 +17,7 @@ from typing import TYPE_CHECKING, Any
 from msgspec import Struct
 
 if TYPE_CHECKING:
+    from collections.abc import Callable
     from pathlib import Path
 
 TOKEN = "TEST_TOKEN"  # noqa: S105 - the name of a variable
@@ -106,6 +107,8 @@ class Etcd(Struct, frozen=True):
     port: int = CLIENT_PORT
     timeout: float = 2.0
     papers: Path | None = None
+    overhear: Callable[[str, dict[str, Any], dict[str, Any]], None] | None = None
+    """Is told path, body and answer of every call that succeeds."""
 
     def call(self, path: str, body: dict[str, object], timeout: float | None = None) -> dict[str, Any]:
         """POST to the gateway. Raises `NoAnswerError`."""
@@ -125,6 +128,8 @@ class Etcd(Struct, frozen=True):
             raise NoAnswerError(f"{self.address}: {raw[:200]!r}") from fault
         if answer.status != http.client.OK:
             raise NoAnswerError(f"{self.address}: {document.get('message') or document}")
+        if self.overhear is not None:
+            self.overhear(path, body, document)
         return document
 
     def log_in(self, user: str, password: str) -> str:

@@ -29,6 +29,7 @@ from typing import TYPE_CHECKING, Any, ClassVar, Self
 
 import yaml
 
+from tests.e2e.bystander import Bystander
 from tests.e2e.gateway import JUDGE, Etcd, Listed, NoAnswerError, connection, papers_of
 from tests.e2e.ledger import Ledger, Lineages
 from tests.e2e.patience import eventually
@@ -148,6 +149,7 @@ class Node:
     address: str
     home: Path
     timeline: Timeline
+    bystander: Bystander
     extra: Mapping[str, Any] = field(default_factory=dict)
     env: Mapping[str, str] = field(default_factory=dict)
     launcher: Sequence[str] = ("-m", "eco.cli")
@@ -177,7 +179,7 @@ class Node:
 
     @property
     def etcd(self) -> Etcd:
-        return Etcd(self.address, papers=papers_of(self.home.parent))
+        return Etcd(self.address, papers=papers_of(self.home.parent), overhear=self.bystander.overhear)
 
     def url(self, port: int) -> str:
         """Where its etcd answers, as etcd has it."""
@@ -469,8 +471,9 @@ class Fleet:
         self.expected_panics: list[re.Pattern[str]] = [*ETCDS_OWN]
         self.ledger = Ledger(directory / "ledger", ())
         self.recorder = Recorder(directory / "recorder", ())
+        self.bystander = Bystander(self._endpoints)
         self.convicted = False
-        """A test has made it a split brain, and shown that this is seen."""
+        """A test has made it a split brain, or has it lose writes untold, on purpose."""
         self._closing = threading.Event()
         self._supervisor = threading.Thread(target=self._supervise, daemon=True)
         for name in names:
@@ -480,6 +483,7 @@ class Fleet:
         if self.secure:
             self.issue(JUDGE, "operator", directory / "papers")
         self._supervisor.start()
+        self.bystander.start()
 
     def __enter__(self) -> Self:
         return self
@@ -500,7 +504,9 @@ class Fleet:
     def add(self, name: str, *, listed: bool = True, extra: Mapping[str, Any] | None = None) -> Node:
         """A further node with an empty disk, not started; the group's file is not published yet."""
         extra = merged(self.extra, extra or {})
-        node = Node(name, self.fresh_address(), self.directory / name, self.timeline, extra, environment())
+        node = Node(
+            name, self.fresh_address(), self.directory / name, self.timeline, self.bystander, extra, environment()
+        )
         node.home.mkdir()
         self.nodes = {**self.nodes, name: node}  # others may be going through those that there were
         self.group.readers.append(name)
@@ -684,11 +690,24 @@ class Fleet:
         self.ledger.refresh().check_traffic()
         return self.judge()
 
-    def check_lineage(self) -> None:
-        """No two clusters took writes side by side, as far as the recorder ran. Raises `SplitBrainError`."""
+    def check_promises(self) -> None:
+        """What ends every test: no two clusters served side by side, and nothing that was acknowledged is missing.
+
+        Raises `VerdictError`.
+        """
+        if self.convicted:
+            return
         lineages = self.lineages()
-        if lineages.founded and not self.convicted:
+        self.bystander.check_lineage()
+        if lineages.founded:
             self.recorder.judge(lineages)
+        if etcd := next(filter(_reads, self._endpoints()), None):
+            self.bystander.audit(etcd, lineages)
+            self.ledger.audit(lineages)
+
+    def _endpoints(self) -> list[Etcd]:
+        """Every one ever used."""
+        return [Etcd(address, papers=papers_of(self.directory)) for address in self.recorder.addresses]
 
     def check_agreement(self) -> None:
         """Every member is of the newest cluster, and holds the same at one revision."""
@@ -720,6 +739,7 @@ class Fleet:
         self._closing.set()
         self.ledger.close()
         self.recorder.close()
+        self.bystander.close()
         if self._supervisor.ident is not None:
             self._supervisor.join(10)
         for node in self.nodes.values():
@@ -760,6 +780,14 @@ class Fleet:
             parts.append(f"--- {node.name}: journal\n" + "\n".join(json.dumps(line) for line in node.journal()[-25:]))
         parts += [f"--- charter\n{json.dumps(charter)}" for charter in self.charters()]
         return "\n".join(parts)
+
+
+def _reads(etcd: Etcd) -> bool:
+    """Whether it answers a linearizable read."""
+    with suppress(NoAnswerError):
+        etcd.get("anything")
+        return True
+    return False
 
 
 def environment() -> dict[str, str]:

@@ -78,6 +78,7 @@ def play(script: Script, directory: Path) -> Outcome:
         begun = time.monotonic()
         try:
             outcome = Player(fleet).play(script)
+            fleet.bystander.check_lineage()
             fleet.close()
             fleet.check_logs()
         except BaseException as fault:

@@ -31,7 +31,7 @@ def conclude(fleet: Fleet, *, failed: bool) -> None:
         print(fleet.story())  # noqa: T201 - pytest shows it with the failure
     try:
         if not failed:
-            fleet.check_lineage()
+            fleet.check_promises()
     finally:
         fleet.close()
     if not failed:

@@ -37,7 +37,7 @@ def runs(fleet: Fleet, node: Node, version: str) -> None:
     """Stop the node in order, and start it with this etcd."""
     if node.pid is not None:
         assert node.stop() == 0
-    node.extra = {"etcd": {"binary": binary(version)}}
+    node.extra = {**node.extra, "etcd": {"binary": binary(version)}}
     fleet.configure(node)
     node.revive()
 
@@ -45,7 +45,7 @@ def runs(fleet: Fleet, node: Node, version: str) -> None:
 def finds(fleet: Fleet, version: str, *nodes: Node) -> None:
     """These agents alone are started again, on a configuration that names this etcd; theirs runs on."""
     for node in nodes:
-        node.extra = {"etcd": {"binary": binary(version)}}
+        node.extra = {**node.extra, "etcd": {"binary": binary(version)}}
         fleet.configure(node)
         node.kill_agent()
 

@@ -4,11 +4,14 @@ from __future__ import annotations
 
 import shutil
 import signal
+from contextlib import closing
 from typing import TYPE_CHECKING
 
 import pytest
+from msgspec.structs import replace
 
-from tests.e2e.ledger import Ledger, LostWritesError, SplitBrainError, VerdictError, VoidError
+from tests.e2e.bystander import Bystander
+from tests.e2e.ledger import Ledger, Lineages, LostWritesError, SplitBrainError, VerdictError, VoidError
 from tests.e2e.patience import eventually
 from tests.e2e.plain import PlainEtcd
 
@@ -161,3 +164,34 @@ def test_too_little_traffic_voids_the_run(plain: Callable[[str], PlainEtcd], led
         book.flowing(within=0)
     with pytest.raises(VoidError):
         book.settle()
+
+
+def test_a_bystander_tells_one_cluster_after_another_from_two_at_once(plain: Callable[[str], PlainEtcd]) -> None:
+    a, b = serving(plain("a")), plain("b")
+    with closing(Bystander(lambda: (a.etcd, b.etcd))) as bystander:
+
+        def hears(node: PlainEtcd) -> None:
+            since = len(bystander.reads)
+            eventually(lambda: node.address in {read.endpoint for read in bystander.reads[since:]}, 10, "it is heard")
+
+        bystander.start()
+        hears(a)
+        a.end()
+        hears(serving(b))
+        bystander.check_lineage()
+
+        hears(serving(a))
+
+        with pytest.raises(SplitBrainError, match="two lineages served"):
+            bystander.check_lineage()
+
+
+def test_a_bystander_misses_what_a_test_has_written_by_hand(plain: Callable[[str], PlainEtcd]) -> None:
+    etcd, bystander = serving(plain("a")).etcd, Bystander(tuple)
+    replace(etcd, overhear=bystander.overhear).put("by hand", "1")
+    bystander.audit(etcd, Lineages(()))
+
+    etcd.delete("by hand")
+
+    with pytest.raises(LostWritesError, match="by hand"):
+        bystander.audit(etcd, Lineages(()))

@@ -104,6 +104,7 @@ def test_a_copy_of_a_machine_does_not_run_beside_it(new_fleet: Callable[..., Fle
         fleet.fresh_address(),
         fleet.directory / "copy",
         fleet.timeline,
+        fleet.bystander,
         original.extra,
         environment(),
     )

@@ -190,3 +190,4 @@ def test_without_the_verification_it_is_and_the_ledger_convicts(new_fleet: Calla
     with pytest.raises(LostWritesError) as convicted:
         fleet.judge()
     assert convicted.value.wrong
+    fleet.convicted = True
