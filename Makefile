@@ -14,6 +14,7 @@ PYTEST := $(BIN)/python -m pytest
 VERDICTS := .pytest_cache/v/eco/verdicts
 ONCE_MORE := { ! grep :: $(VERDICTS) && echo "once more, alone, what has failed:" \
   && $(PYTEST) --last-failed --last-failed-no-failures none; }
+EVERY_ETCD := 3.6.14 3.5.33 3.7.1
 PROMTOOL := github.com/prometheus/prometheus/cmd/promtool@v0.313.5
 
 # The distribution's own Python, where it is new enough: it is built with profile-guided optimization, and those of pyenv
@@ -61,7 +62,7 @@ dev: etcd ## a real three-node cluster on this machine (ARGS="--size 5")
 
 .PHONY: test
 test: setup ## every test, on real etcd of every minor version
-	@$(MAKE) etcd ETCD_VERSIONS="3.6.14 3.5.33 3.7.1"
+	@$(MAKE) etcd ETCD_VERSIONS="$(EVERY_ETCD)"
 	$(PYTEST) -m "not e2e and not long and not kubernetes and not pods and not promtool and not terraform and not slow" -n auto --durations=40 || $(ONCE_MORE)
 	$(MAKE) sim e2e ARGS=
 
@@ -151,7 +152,9 @@ docs: | $(UV) ## the documentation as a site, in dist/docs; every link has to le
 	NO_MKDOCS_2_WARNING=1 UV_COMPILE_BYTECODE=0 $(UV) run --isolated --locked --only-group docs mkdocs build --strict --quiet
 
 .PHONY: bench
-bench: etcd ## eco and its peers side by side (ARGS="--quick", ARGS="--only birth backup")
+bench: setup ## eco and its peers side by side (ARGS="--quick", ARGS="--only birth backup")
+	@$(MAKE) etcd ETCD_VERSIONS="$(EVERY_ETCD)"
+	$(UV) sync --locked --quiet --group bench
 	$(BIN)/python -m bench $(ARGS)
 
 .PHONY: clean

@@ -32,10 +32,12 @@ from bench.duel import Duel, Result, table
 from bench.ground import SMOKE, Ground, Scale
 from bench.guarded import Guarded, Writes
 from bench.large import Large
+from bench.patroni import IdlePatroni, MemoryPatroni
 from bench.recovery import Backup, DataLoss, FromStore, Puts, Replace, Rewriting, Survivor
 from bench.sides import Pair
 from bench.simulated import Speed
 from bench.tail import Tail35, Tail36, Tail37
+from bench.upgrade import Upgrade
 from eco.etcd import install
 from tests.e2e.processes import PROC, etcd_binary
 
@@ -43,8 +45,8 @@ if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
 GROUNDS: Mapping[type[Ground], Sequence[type[Duel[Any]]]] = {
-    Pair: (Idle, Memory, Restart, LeaderKill, PlannedStop, ColdStart),
-    Ground: (Birth, DataLoss, Speed, Tail35, Tail36, Tail37),
+    Pair: (Idle, Memory, IdlePatroni, MemoryPatroni, Restart, LeaderKill, PlannedStop, ColdStart),
+    Ground: (Birth, DataLoss, Speed, Tail35, Tail36, Tail37, Upgrade),
     Guarded: (Writes,),
     Large: (Survivor, Backup, Puts, Replace, FromStore, Rewriting, FromBucket),
     Shelf: (Upload,),
@@ -118,7 +120,7 @@ def main() -> int:
     report = Report(file, about(scale))
 
     def fight(ground: type[Ground]) -> None:
-        if chosen := [kind for kind in GROUNDS[ground] if kind.name in asked.only]:
+        if chosen := [kind for kind in GROUNDS[ground] if kind.name in asked.only and not kind.obstacle()]:
             with closing(ground(scale)) as place:
                 for kind in chosen:
                     report.add(kind, place, 1 if asked.quick and kind.long else rounds)
@@ -130,6 +132,9 @@ def main() -> int:
         for ground in GROUNDS:
             fight(ground)
     print(report)
+    for name in asked.only:
+        if why := KINDS[name].obstacle():
+            print(f"NOT RUN: {name}: {why}", file=sys.stderr)
     insane = [name for name, result in report.results.items() if not result.is_sane]
     if insane:
         print(f"beyond all reason: {', '.join(insane)}", file=sys.stderr)

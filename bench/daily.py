@@ -191,7 +191,20 @@ class PlannedStop(Turns[Pair]):
         return gap
 
 
-class Idle(Duel[Pair]):
+class Resting(Duel[Pair]):
+    """Agents for which there is nothing to do."""
+
+    def peers(self) -> list[int]:
+        """The processes that they are compared with."""
+        return [node.etcd_pid() or 0 for node in self.ground.fleet.nodes.values()]
+
+    def mean(self, figure: Callable[[int], float]) -> dict[str, float]:
+        """Of the processes of each side."""
+        pids = {"eco": [node.pid or 0 for node in self.ground.fleet.nodes.values()], "peer": self.peers()}
+        return {side: statistics.mean(map(figure, group)) for side, group in pids.items()}
+
+
+class Idle(Resting):
     """CPU of an agent for which there is nothing to do, in percent of a core; the peer: the etcd beside it."""
 
     name = "idle"
@@ -201,15 +214,12 @@ class Idle(Duel[Pair]):
 
     def round(self, _order: Sequence[str]) -> Mapping[str, float]:
         self.ground.ready()
-        nodes = self.ground.fleet.nodes.values()
-        pids = {"eco": [node.pid or 0 for node in nodes], "peer": [node.etcd_pid() or 0 for node in nodes]}
-        before = {side: sum(map(cpu_seconds, group)) for side, group in pids.items()}
-        time.sleep(self.ground.scale.window)
-        used = {side: sum(map(cpu_seconds, group)) - before[side] for side, group in pids.items()}
-        return {side: 100 * seconds / len(nodes) / self.ground.scale.window for side, seconds in used.items()}
+        before, window = self.mean(cpu_seconds), self.ground.scale.window
+        time.sleep(window)
+        return {side: 100 * (seconds - before[side]) / window for side, seconds in self.mean(cpu_seconds).items()}
 
 
-class Memory(Duel[Pair]):
+class Memory(Resting):
     """What an agent for which there is nothing to do holds in memory, in MB; the peer: the etcd beside it."""
 
     name = "memory"
@@ -218,7 +228,4 @@ class Memory(Duel[Pair]):
     unit = "MB"
 
     def round(self, _order: Sequence[str]) -> Mapping[str, float]:
-        nodes = self.ground.fleet.nodes.values()
-        agents_ = statistics.mean(resident_bytes(node.pid or 0) for node in nodes)
-        etcds = statistics.mean(resident_bytes(node.etcd_pid() or 0) for node in nodes)
-        return {"eco": agents_ / 1e6, "peer": etcds / 1e6}
+        return {side: held / 1e6 for side, held in self.mean(resident_bytes).items()}

@@ -63,6 +63,11 @@ class Duel(ABC, Generic[G]):
         self.noted: dict[str, float] = {}
         """What else the last round has shown, by what it is."""
 
+    @classmethod
+    def obstacle(cls) -> str:
+        """Why it cannot be fought on this machine; "" when it can."""
+        return ""
+
     @abstractmethod
     def round(self, order: Sequence[str]) -> Mapping[str, float]:
         """The figure of each side, which have their turns in this order."""

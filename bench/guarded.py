@@ -36,6 +36,7 @@ class Guarded(Ground):
         self.of = {name: self.loopback.fresh().host for name in NAMES}
         extra = {**TIMINGS, "tls": {"names": list(self.of.values())}}
         self.fleet = SecureFleet(self.sub() / "fleet", NAMES, extra=extra)
+        self.fleet.bystander.close()  # nobody asks the other side either
         self.papers = papers_of(self.fleet.directory)
         self.fleet.start()
         self.fleet.healthy(PATIENCE)

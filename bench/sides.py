@@ -196,6 +196,7 @@ def leads(etcd: Etcd) -> bool:
 def agents(directory: Path, extra: Mapping[str, Any] | None = None) -> Fleet:
     """Three nodes with production timings, not started."""
     fleet = Fleet(directory / "fleet", "", desired=len(NAMES))
+    fleet.bystander.close()  # nobody asks the other side either
     for name in NAMES:
         fleet.add(name, extra=merged(TIMINGS, extra or {}))
     fleet.group.publish()
