@@ -31,8 +31,8 @@ eco:
   #check-interval: 15s
 
   # How long a voting member may answer nobody before it is replaced, provided that a replacement
-  # waits. Shorter than a reboot, and machines that only reboot lose their place; much longer, and
-  # the cluster goes on without a reserve. At least check-interval.
+  # waits, or the group has shrunk without it. Shorter than a reboot, and machines that only reboot
+  # lose their place; much longer, and the cluster goes on without a reserve. At least check-interval.
   #unhealthy-member-ttl: 3m
 
   # What is done when the majority is lost for good. The cluster recovers by itself, from the best data

@@ -184,12 +184,12 @@ def _leaves(report: Report | None) -> bool:
 
 
 def _replacement(view: View, memory: Memory, policy: Policy) -> Change | None:
-    """A voter that is silent for longer than the ttl, when somebody waits to take its place."""
-    missing = [member for member in view.voters if is_missing(view, memory, policy, member)]
-    if not view.waiting or not missing:
-        return None
-    silence = f"silent for {memory.silence(missing[0].id, view.o.now):.0f} s"
-    return _removal(view, missing[0], f"{silence}, and {listed(view.waiting)} waits to replace it")
+    """A voter that is silent for longer than the ttl, when somebody waits to take its place, or there is none for it."""
+    for member in view.voters:
+        if is_missing(view, memory, policy, member) and (view.waiting or view.surplus(view.record_of(member))):
+            why = f"{listed(view.waiting)} waits to replace it" if view.waiting else "the group is whole without it"
+            return _removal(view, member, f"silent for {memory.silence(member.id, view.o.now):.0f} s, and {why}")
+    return None
 
 
 def is_missing(view: View, memory: Memory, policy: Policy, member: Member) -> bool:

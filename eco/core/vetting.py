@@ -328,7 +328,7 @@ def _may_go(view: View, memory: Memory, policy: Policy, target: Member) -> bool:
     taken_off = view.group is not None and view.group.operated and view.agreed and view.gone(voter)
     leaving = view.presence(voter.name) is Presence.LEAVING and view.agreed and not view.kept_by(voter.name)
     asked = report is not None and (report.leaving or report.adrift) and report.member_id == target.id
-    replaced = _missing(view, memory, policy, target) and view.waiting != []
+    replaced = _missing(view, memory, policy, target) and (view.waiting != [] or view.surplus(voter))
     return bool(leaving or taken_off or asked or target.id == odd_one(view) or replaced)
 
 

@@ -168,6 +168,16 @@ class View:
         """Who waits to join, or to take a lost member's place."""
         return sorted(name for name, report in self.reports.items() if report.waiting)
 
+    def surplus(self, voter: Voter) -> bool:
+        """Whether the group has shrunk without this voter: the provider does not list it, and as many as are desired
+        vote, all of them listed. Nobody will come to take its place."""
+        group = self.group
+        if group is None or group.operated or group.partial or self.foreign or not voter.incarnation:
+            return False
+        voting = [self.presence(self.name_of(m)) for m in self.voters if m.id in self.healthy]
+        whole = 0 < group.desired <= len(voting) and set(voting) == {Presence.PRESENT}
+        return whole and self.presence(voter.name) is None
+
     @property
     def wanted(self) -> tuple[str, ...]:
         """Who is to be there by the list that a person writes for me; nobody where there is no such list."""

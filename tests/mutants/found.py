@@ -64,4 +64,11 @@ FOUND = (
         "",
         f"{UNLISTED}a_voter_that_reboots_late_in_an_outage_gets_all_the_patience",
     ),
+    mutant(
+        "found: a dead voter stays in a group that has shrunk",
+        "eco/core/view.py",
+        "return whole and self.presence(voter.name) is None",
+        "return False",
+        f"{UNLISTED}dead_voters_are_removed_once_the_group_has_shrunk_without_them",
+    ),
 )

@@ -1,11 +1,11 @@
-"""`recovery: available` goes on without a voter of which nothing is known, and without no other."""
+"""Voters that the provider neither lists nor calls gone: when they are awaited, and when given up."""
 
 from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
 from eco.sim.stage import healthy
-from tests.sim.stories import AVAILABLE, WELL, generations, leave_only, told
+from tests.sim.stories import AVAILABLE, WELL, generations, leave_only, serving, told
 
 if TYPE_CHECKING:
     from eco.sim.stage import Stage
@@ -65,3 +65,17 @@ def test_an_omitted_voter_that_falls_silent_is_given_up_in_the_end() -> None:
         await stage.until(healthy("n"), PATIENCE + 60.0, "it goes on without")
 
     told("ab", story, policy=AVAILABLE, loses=True)
+
+
+def test_dead_voters_are_removed_once_the_group_has_shrunk_without_them() -> None:
+    async def story(stage: Stage) -> None:
+        for name in "de":
+            stage.take_away(name, gone=False, kept=True)
+        await stage.for_seconds(WELL)
+        assert len(serving(stage).voters()) == 5, "they are desired, and may come back"
+
+        stage.provider.desired = 3
+
+        await stage.until(healthy("abc"), WELL, "three vote, and can spare one again")
+
+    told("abcde", story)
