@@ -11,7 +11,7 @@ import logging
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
-from eco.core.upkeep import MIB, Await, Compact, Disarm, Relief, relief, tight
+from eco.core.upkeep import CORRUPT, FULL, MIB, Await, Compact, Disarm, Relief, relief, tight
 from eco.core.view import View, view_of
 from eco.errors import Corrupt, Refused, Unavailable
 
@@ -25,8 +25,10 @@ log = logging.getLogger(__name__)
 
 AGAIN = 5.0
 """Seconds between two attempts."""
-SAMPLED = 600.0
+SAMPLED = 60.0
 """Seconds for which it stands what fills the database."""
+COMMITS = 2
+"""After which bbolt counts pages as free."""
 NOSPACE = "NOSPACE"
 
 
@@ -86,14 +88,12 @@ class Alarms:
         told, filled = [], f"; {self._filled[1]}" if self._filled is not None and self._filled[1] else ""
         if view.full:
             trouble = f": {self.trouble}" if self.trouble else ""
-            told.append(f"etcd refuses writes, its database is full (NOSPACE){trouble}{filled}")
+            told.append(f"{FULL}{trouble}{filled}")
         elif tight(view):
             size = f"{view.mine.mine.db_in_use // MIB} of the {view.quota // MIB} MiB that it may have"
             told.append(f"the database will soon be full: {size} are in use{filled}")
         if view.corrupt:
-            told.append(
-                "etcd has raised the alarm CORRUPT: its members hold different data, and nobody takes that back"
-            )
+            told.append(CORRUPT)
         return tuple(told)
 
     def _relief(self, view: View) -> Relief | None:
@@ -112,7 +112,7 @@ class Alarms:
                 return because
             case Compact(revision):
                 log.info("The database is full: its history is compacted.", extra={"event": "alarm.compacted"})
-                await self.api.compact(urls, revision)
+                await self._compact(view, revision)
                 self._compacted = revision
                 return "the history was compacted just now"
             case Disarm():
@@ -121,3 +121,10 @@ class Alarms:
                         await self.api.disarm(urls, member_id, alarm)
                 log.info("There is room in the database again: NOSPACE is over.", extra={"event": "alarm.disarmed"})
         return ""
+
+    async def _compact(self, view: View, revision: int) -> None:
+        """Through every member, mine the last. A member tells what has become free only after further commits, of which
+        a full one makes none but for a compaction that it is asked for itself (etcdserver/v3_server.go, Compact)."""
+        for member in sorted(view.voters, key=lambda each: each.id == view.my_id):
+            for _ in range(COMMITS if member.id in view.healthy else 0):
+                await self.api.compact(member.client_urls[:1], revision)

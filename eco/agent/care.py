@@ -4,7 +4,8 @@ The rewriting of the database is begun by a step and goes on beside the loop: a 
 etcd meanwhile, and whatever else is to be done to the data ends it first; etcd's tool writes a new file and puts it in
 the place of the old one at the end, so that it may be killed at any moment.
 
-No database is rewritten for ever, whatever is wrong with the reason: the rest after each time doubles.
+No database is rewritten for ever, whatever is wrong with the reason: the rest after each time doubles. A
+database that has run full begins anew with that, as nobody can write meanwhile.
 """
 
 from __future__ import annotations
@@ -63,6 +64,11 @@ class Care:
     def note(self, **found: Any) -> None:
         """Take in what was found: fields of `Upkeep`."""
         self._facts = replace(self._facts, **found)
+
+    def hurry(self) -> None:
+        """Earlier rewritings do not delay the next."""
+        self._times = 0
+        self.note(not_before=0.0)
 
     def begin(self) -> None:
         """Rewrite the database; etcd has ended."""

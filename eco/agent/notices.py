@@ -25,6 +25,7 @@ from eco.config.files import text
 from eco.core.decision import Situation
 from eco.core.instants import instant
 from eco.core.sight import Known
+from eco.core.upkeep import refusing
 from eco.errors import ConfigError, Corrupt, Refused, Unavailable
 from eco.status.client import request
 
@@ -90,7 +91,9 @@ def matters(page: Page, wall: float) -> Iterator[Matter]:
     if situation in CHOICES:
         yield Matter(mark(situation.value), said, SOON)
     for alarm in page.alarms:
-        if not alarm.startswith((f"{situation.value}: ", MUTE)):
+        if raised := refusing([alarm]):
+            yield Matter(mark(raised), alarm, SOON)
+        elif not alarm.startswith((f"{situation.value}: ", MUTE)):
             yield Matter(mark(alarm), alarm)
     founded = instant(page.founding.at) if page.founding else None
     if page.lost and page.founding and founded is not None and wall - founded < DAY:

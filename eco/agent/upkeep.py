@@ -13,6 +13,7 @@ from eco.agent.syncs import watch_syncs
 from eco.config.amounts import DAY
 from eco.core.instants import instant
 from eco.core.model import MEMBER, Running
+from eco.core.view import view_of
 from eco.tls import contexts
 
 if TYPE_CHECKING:
@@ -39,6 +40,7 @@ class Chores:
         self._comparing = Comparing(world.api, world.care, config.maintenance.compare_interval, world.now, changed)
         self._stirring = Stirring(world.api)
         self._last: Observation | None = None
+        self._full = False
 
     def run(self) -> tuple[Coroutine[Any, Any, None], ...]:
         """All of them, each for ever."""
@@ -47,7 +49,11 @@ class Chores:
 
     def seen(self, o: Observation, backups: Backups) -> None:
         """A new look."""
-        self._last = o
+        self._last, view = o, view_of(o)
+        if view.serving:
+            if view.full and not self._full:
+                self._world.care.hurry()
+            self._full = view.full
         open_ = is_open(self._window, instant(self._world.wall()) or 0.0)
         self._world.care.note(window=open_, saves=backups.schedule.on, saved=backups.saved(), passed=backups.passed)
         self._alarms.seen(o)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import os
 from enum import Enum
 from typing import TYPE_CHECKING, NoReturn
 
@@ -16,7 +17,12 @@ from eco.cli.exits import Exit
 from eco.cli.text import complaint
 
 if TYPE_CHECKING:
+    from rich.console import RenderableType
+
     from eco.errors import ConfigError
+
+UNWRAPPED = 2000
+"""Columns that no sentence fills."""
 
 
 class Output(Enum):
@@ -35,6 +41,15 @@ def console(elsewhere: int | None = None) -> Console:
     if elsewhere is not None and not out.is_terminal:
         out.width = elsewhere
     return out
+
+
+def show(picture: RenderableType) -> None:
+    """Print tables and sentences: fitted to a terminal, and elsewhere neither wrapped nor padded, for `grep`."""
+    out = console(None if "COLUMNS" in os.environ else UNWRAPPED)
+    with out.capture() as drawn:
+        out.print(picture)
+    out.file.writelines(f"{line.rstrip()}\n" for line in drawn.get().splitlines())
+    out.file.flush()
 
 
 def put(out: Console, text: Text, indent: int = 0) -> None:

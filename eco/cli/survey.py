@@ -16,6 +16,7 @@ from msgspec import Struct
 
 from eco.core.model import Presence
 from eco.core.sight import Known, Sight, Unknown
+from eco.core.upkeep import WHY, refusing
 from eco.errors import Corrupt, Unavailable
 from eco.formats import parse
 from eco.status.certificates import Certificate  # noqa: TC001  # eco.formats resolves it
@@ -191,15 +192,16 @@ def verdict(survey: Survey) -> tuple[bool, str]:
         return False, f"UNHEALTHY: the nodes serve {len(clusters)} different clusters: {', '.join(sorted(clusters))}"
     if len(leaders) > 1:
         return False, "unhealthy: the nodes name different leaders; an election may be going on"
-    if len(serving) < wanted:
-        return False, f"unhealthy: {len(serving)} of {wanted} nodes serve"
-    return True, f"healthy: {len(serving)} of {wanted} nodes serve"
+    refuses = refusing(alarm for answer in heard for alarm in answer.alarms)
+    whole = len(serving) >= wanted and not refuses
+    but = f", but take no writes ({refuses})" if refuses else ""
+    return whole, f"{'healthy' if whole else 'unhealthy'}: {len(serving)} of {wanted} nodes serve{but}"
 
 
 def renewals(survey: Survey) -> str:
     """How far the restarts for new settings are; "" when there are none to be done."""
     heard = answers(survey)
-    left = sum(bool(answer.outdated or answer.unfit) for answer in heard)
+    left = sum(bool(answer.outdated not in {"", WHY} or answer.unfit) for answer in heard)
     return f"restarts for new settings: {len(heard) - left} of {len(heard)} done" if left else ""
 
 

@@ -14,7 +14,7 @@ import typer
 from rich.live import Live
 
 from eco.cli.calling import with_certificate
-from eco.cli.console import Output, console, fail, say_json
+from eco.cli.console import Output, console, fail, say_json, show
 from eco.cli.exits import Exit
 from eco.cli.options import DEFAULT, CertificateOption, ConfigOption, OutputOption, configuration
 from eco.cli.survey import Endpoint, Survey, answers, ask_all, endpoints, verdict
@@ -63,7 +63,7 @@ def status(
     if output is Output.JSON:
         say_json(document(survey))
     else:
-        console().print(picture(survey))
+        show(picture(survey))
     raise typer.Exit(exit_code(survey))
 
 
@@ -85,7 +85,7 @@ def document(survey: Survey) -> dict[str, Any]:
 async def _watch(surveys: AsyncIterator[Survey], output: Output) -> None:
     if output is Output.JSON or not console().is_terminal:
         async for survey in surveys:
-            say_json(document(survey)) if output is Output.JSON else console().print(picture(survey))
+            say_json(document(survey)) if output is Output.JSON else show(picture(survey))
     with Live(console=console(), auto_refresh=False, screen=True) as live:
         async for survey in surveys:
             live.update(picture(survey), refresh=True)

@@ -22,6 +22,7 @@ if TYPE_CHECKING:
     from eco.core.model import Voter
     from eco.core.policy import Policy
 
+CUT_OFF = "this node reaches no quorum, while a leader gives signs of life in the store"
 OTHER_DATA = "whose disk holds the data of another: put the right one back"
 
 
@@ -136,13 +137,19 @@ def _unheard(view: View, memory: Memory, policy: Policy) -> str:
 
 def _sign_of_life(view: View, memory: Memory, policy: Policy) -> str:
     """The `alive` counter is a veto only: one that moved while we watched means that somebody serves."""
-    began, moved = memory.leaderless_since, memory.alive_moved
-    if began is None:
+    if memory.leaderless_since is None:
         return "a quorum was just seen to serve"
-    if moved is not None and moved > began + policy.leaderless and view.o.now - moved < policy.alive_watch:
-        left = policy.alive_watch - (view.o.now - moved)
+    if left := served_elsewhere(view, memory, policy):
         return f"a leader's agent has counted in the registry: somebody serves; watching for {left:.0f} s more"
     return ""
+
+
+def served_elsewhere(view: View, memory: Memory, policy: Policy) -> float:
+    """For how many seconds more it counts that a leader gave a sign of life while I saw no quorum; 0 when none did."""
+    began, moved = memory.leaderless_since, memory.alive_moved
+    if began is None or moved is None or moved <= began + policy.leaderless:
+        return 0.0
+    return max(0.0, policy.alive_watch - (view.o.now - moved))
 
 
 def _too_soon(view: View, memory: Memory, policy: Policy) -> str:

@@ -106,7 +106,8 @@ def _rejoin(view: View, memory: Memory, policy: Policy, because: str) -> Step:
     if view.theirs is None or not view.theirs.readable:
         awaited = _hidden(view) or "awaiting a cluster that serves, to join it"
         return reseeding.tidy(view) or Hold(f"{because}; {awaited}")
-    return reseeding.tidy(view) or _renewed(view, policy) or membership.rejoin(view)
+    step = reseeding.tidy(view) or _renewed(view, policy) or membership.rejoin(view)
+    return Hold(f"{because}; {step.because}") if isinstance(step, Hold) and view.spoiled else step
 
 
 def _hidden(view: View) -> str:

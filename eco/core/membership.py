@@ -184,7 +184,7 @@ def _leaves(report: Report | None) -> bool:
 
 
 def _replacement(view: View, memory: Memory, policy: Policy) -> Change | None:
-    """A voter that is silent for longer than the ttl, when somebody waits to take its place, or there is none for it."""
+    """A voter that is silent for longer than the ttl, when somebody waits to take its place, or it has none."""
     for member in view.voters:
         if is_missing(view, memory, policy, member) and (view.waiting or view.surplus(view.record_of(member))):
             why = f"{listed(view.waiting)} waits to replace it" if view.waiting else "the group is whole without it"

@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
 
-from eco.core import adrift, agreement, apart, membership, renewal, upkeep
+from eco.core import adrift, agreement, apart, claims, membership, renewal, upkeep
 from eco.core.decision import Decision, Memory, Situation
 from eco.core.lifecycle import classify
 from eco.core.memory import remember
@@ -68,12 +68,14 @@ def alarms(view: View, memory: Memory, policy: Policy) -> tuple[str, ...]:
     elif view.o.group.value.partial:
         told.append(f"the provider knows less than it could: {view.o.group.value.partial}")
     if isinstance(view.o.registry, Unknown):
-        told.append(f"the registry cannot be asked: {view.o.registry.because}")
+        told.append(f"the store cannot be asked, so backups and changes of members wait: {view.o.registry.because}")
     if isinstance(view.o.disk, Unknown):
         told.append(f"the data directory: {view.o.disk.because}")
     since = memory.unserved_since if memory.unserved_since is not None else view.o.now
     if isinstance(view.o.mine, Unknown) and view.o.now - since >= policy.leaderless:
         told.append(f"my etcd runs and tells me nothing: {view.o.mine.because}")
+    if claims.served_elsewhere(view, memory, policy) and view.at_home and len(view.reports) < len(view.o.peers):
+        told.append(claims.CUT_OFF)
     told += [f"{name} is paused" for name, report in view.reports.items() if report.paused]
     told += [
         *renewal.alarms(view),

@@ -45,10 +45,11 @@ def plan(nodes: Sequence[Node], target: str, known: Iterable[str]) -> Plan:
     between = _between(numbers[-1] if back else oldest, goal)
     done = {node.version for node in nodes} == {target}
     order = (*sorted(n.name for n in nodes if not n.leads), *sorted(n.name for n in nodes if n.leads))
+    beyond = [f"this eco knows etcd up to {best[max(best)]}: upgrade eco first"] if best and goal > max(best) else []
     return Plan(
         versions=() if done else (*(best.get(step, f"{step[0]}.{step[1]}") for step in between), target),
         order=order,
-        hindrances=() if done else tuple(_hindrances(nodes, goal, back=back)),
+        hindrances=() if done else (*_hindrances(nodes, goal, back=back), *beyond),
         back=back,
     )
 

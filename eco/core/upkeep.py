@@ -23,6 +23,8 @@ from eco.core.quorum import has_quorum
 from eco.core.steps import MoveLeader, Step
 
 if TYPE_CHECKING:
+    from collections.abc import Iterable
+
     from eco.core.decision import Memory
     from eco.core.model import Id, MemberStatus
     from eco.core.policy import Policy
@@ -40,7 +42,11 @@ FASTER = 0.25
 """The part of the leader's time that a successor's disk may take."""
 MIB = 1 << 20
 
-WHY = "a database without free room"
+WHY = "a defragmented database"
+FULL = "etcd refuses writes, its database is full (NOSPACE)"
+CORRUPT = "etcd has raised the alarm CORRUPT: its members hold different data, and nobody takes that back"
+UNWRITABLE = {"NOSPACE": FULL, "CORRUPT": CORRUPT}
+"""etcd's alarms, under each of which nobody can write, and how an agent's sentence on them begins."""
 
 
 def wanted(view: View, policy: Policy) -> str:
@@ -128,6 +134,11 @@ def relief(view: View, compacted: int) -> Relief | None:
         size = f"{used // MIB} of {view.quota // MIB} MiB"
         return Await(f"the keys themselves fill {', '.join(filled)} ({size}): delete some, or raise etcd.backend-quota")
     return Await("the members' databases are rewritten, one after the other")
+
+
+def refusing(alarms: Iterable[str]) -> str:
+    """For which of its alarms etcd takes no writes, by these sentences of agents; "" for none."""
+    return next((name for alarm in alarms for name, words in UNWRITABLE.items() if alarm.startswith(words)), "")
 
 
 def tight(view: View) -> bool:

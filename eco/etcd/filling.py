@@ -10,8 +10,10 @@ from __future__ import annotations
 
 import os
 import re
+from bisect import bisect_right
 from collections import Counter
 from functools import partial
+from itertools import accumulate, islice
 from typing import TYPE_CHECKING
 
 from eco.errors import Corrupt
@@ -19,7 +21,7 @@ from eco.etcd.bolt import fetched
 from eco.etcd.pages import HEAD, LARGEST_PAGE, newest, node
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Iterator, Sequence
     from pathlib import Path
 
     from eco.etcd.pages import Meta
@@ -28,39 +30,58 @@ SAMPLE = 2000
 """Pages that are looked at, at most: some 20 ms."""
 TOLD, LEAST = 3, 0.1
 """How many beginnings are told, and the share that is worth telling."""
+LATELY = 0.1
+"""The part of the bytes, those with the highest revisions, that tells what grows."""
 _REVISIONS = (17, 18)
 """Bytes of a key in etcd's file: the revision, and a mark for what was deleted."""
 _KEY_FIELD, _LONGEST = 0x0A, 512
-_BEGINNING = re.compile(rb"/?[^/]*/(?:[^/]*/)?")
+_STEP = re.compile(rb"[^/]/")
+_WORD = re.compile(rb"[A-Za-z]{2,}[-_:.]?")
 
 
 def filling(path: Path) -> str:
-    """What fills the database most, as a clause; "" where that cannot be said."""
+    """What fills the database most, and what has lately, as a clause; "" where that cannot be said."""
     try:
-        sizes = _sizes(path)
+        sample = sorted(_sample(path), reverse=True)
     except (OSError, Corrupt):
         return ""
-    whole = sum(sizes.values())
-    told = [(size / whole, name) for name, size in sizes.most_common(TOLD) if size >= LEAST * whole]
-    return "most of it is " + ", ".join(f"{name} ({share:.0%})" for share, name in told) if told else ""
+    sized = [(key, size) for _, key, size in sample]
+    sums = [*accumulate((size for _, size in sized), initial=0)]
+    most, lately = shares(sized), shares(sized[: bisect_right(sums, LATELY * sums[-1])])
+    return "; ".join(f"{words} {told}" for words, told in (("most of it is", most), ("it grows by", lately)) if told)
 
 
-def _sizes(path: Path) -> Counter[str]:
-    """Bytes of the sampled elements, by the beginning of their keys."""
-    sizes: Counter[str] = Counter()
+def shares(sized: Sequence[tuple[bytes, int]]) -> str:
+    """The largest beginnings of these keys, by their bytes. Each key counts for the longest that is worth telling."""
+    whole, below, sizes = sum(size for _, size in sized), Counter[bytes](), Counter[bytes]()
+    for key, size in sized:
+        below.update(dict.fromkeys(_beginnings(key), size))
+    for key, size in sized:
+        sizes[next((each for each in _beginnings(key) if below[each] >= LEAST * whole), key)] += size
+    told = ((repr(name[:60])[2:-1], size / whole) for name, size in sizes.most_common(TOLD))
+    return ", ".join(f"{name} ({share:.0%})" for name, share in told if share >= LEAST)
+
+
+def _beginnings(key: bytes) -> list[bytes]:
+    """The longest first: two steps of a path and one; of what is none, all of it and its first word."""
+    steps = [key[: step.end()] for step in islice(_STEP.finditer(key), 2)]
+    word = _WORD.search(key)
+    return steps[::-1] or [key, key[: word.end()] if word else key]
+
+
+def _sample(path: Path) -> Iterator[tuple[bytes, bytes, int]]:
+    """The elements of some pages."""
     descriptor = os.open(path, os.O_RDONLY | os.O_CLOEXEC)
     try:
         meta = newest(os.pread(descriptor, 2 * LARGEST_PAGE, 0))
         for number in range(2, meta.pages, max(1, meta.pages // SAMPLE)):
-            for key, size in _elements(descriptor, meta, number):
-                sizes[beginning(key)] += size
+            yield from _elements(descriptor, meta, number)
     finally:
         os.close(descriptor)
-    return sizes
 
 
-def _elements(descriptor: int, meta: Meta, number: int) -> Iterator[tuple[bytes, int]]:
-    """The user's keys on a page, and the bytes that each takes."""
+def _elements(descriptor: int, meta: Meta, number: int) -> Iterator[tuple[bytes, bytes, int]]:
+    """What is on a page: the revision (big-endian), the user's key, and the bytes that it takes."""
     try:
         first = fetched(descriptor, meta.page_size, number, 0, meta.page_size)
         itself, _, _, further = HEAD.unpack_from(first)
@@ -70,7 +91,7 @@ def _elements(descriptor: int, meta: Meta, number: int) -> Iterator[tuple[bytes,
         page = node("", first, (further + 1) * meta.page_size, fetch)
         for name, (begin, size) in zip(page.keys, page.spans, strict=True):
             if page.is_leaf and len(name) in _REVISIONS and (key := _key(fetch(begin, min(size, _LONGEST)))):
-                yield key, len(name) + size
+                yield name, key, len(name) + size
     except Corrupt:
         return
 
@@ -83,9 +104,3 @@ def _key(value: bytes) -> bytes:
     if value[1] & 0x80:
         length, at = length | (value[2] & 0x7F) << 7, 3
     return value[at : at + length]
-
-
-def beginning(key: bytes) -> str:
-    """The first two steps of a path, or the whole of what is none, as people can read it."""
-    match = _BEGINNING.match(key)
-    return repr((match[0] if match else key)[:60])[2:-1]

@@ -10,9 +10,12 @@ from enum import Enum
 from typing import TYPE_CHECKING
 
 from msgspec import Struct
+from msgspec.structs import replace
 
+from eco.core.claims import CUT_OFF
 from eco.core.decision import Situation
 from eco.core.seeding import listed
+from eco.core.upkeep import refusing
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -94,9 +97,17 @@ def nodes(page: Page) -> tuple[Node, ...]:
     members = {row.name or row.id: row for row in page.members}
     instances = {row.name: row for row in page.instances}
     furthest = max((row.raft_index or 0 for row in page.members), default=0)
-    return tuple(
-        _node(name, instances.get(name), members.get(name), furthest) for name in sorted({*members, *instances})
-    )
+    seen = (_node(name, instances.get(name), members.get(name), furthest) for name in sorted({*members, *instances}))
+    return tuple(_from_afar(node, page.report.name) if CUT_OFF in page.alarms else node for node in seen)
+
+
+def _from_afar(node: Node, me: str) -> Node:
+    """The node as somebody should see it who knows that the silence is his own."""
+    if node.name == me:
+        return replace(node, health=Health.ILL, does="is cut off", why="look at its network")
+    if node.instance is not None and not node.situation:
+        return replace(node, health=Health.BUSY, does="cannot be reached from here", why=node.instance.because)
+    return node
 
 
 def verdict(page: Page, everybody: tuple[Node, ...]) -> Verdict:
@@ -104,8 +115,8 @@ def verdict(page: Page, everybody: tuple[Node, ...]) -> Verdict:
     ill = [node for node in everybody if node.health is Health.ILL]
     busy = [node for node in everybody if node.health is Health.BUSY]
     wanted = max(len(everybody), page.desired or 0)
-    if not any(node.situation == Situation.SERVING.value for node in everybody):
-        return Verdict(Health.ILL, f"The cluster does not serve, as far as {page.report.name} can see")
+    if outage := _outage(page, everybody):
+        return Verdict(Health.ILL, outage)
     if ill:
         return Verdict(Health.ILL, f"The cluster serves, but {_told(ill, 'are ill')}")
     if busy:
@@ -115,6 +126,15 @@ def verdict(page: Page, everybody: tuple[Node, ...]) -> Verdict:
     if len(everybody) < wanted:
         return Verdict(Health.BUSY, f"The cluster serves, with {len(everybody)} of {wanted} nodes")
     return Verdict(Health.WELL, f"All {wanted} nodes serve" if wanted > 1 else "The only node serves")
+
+
+def _outage(page: Page, everybody: tuple[Node, ...]) -> str:
+    """What keeps clients from writing through any of these nodes; "" when nothing does."""
+    if CUT_OFF in page.alarms:
+        return f"The cluster serves, but {page.report.name} is cut off from it"
+    if not any(node.situation == Situation.SERVING.value for node in everybody):
+        return f"The cluster does not serve, as far as {page.report.name} can see"
+    return "The cluster takes no writes" if refusing(page.alarms) else ""
 
 
 def _told(some: list[Node], several: str) -> str:

@@ -19,6 +19,7 @@ from eco.core.renewal import unfit
 from eco.core.sight import Known, Unknown
 from eco.core.speech import in_force, is_clear, is_equipped
 from eco.core.survivors import offered
+from eco.core.upkeep import UNWRITABLE
 from eco.core.view import view_of
 from eco.formats import VERSION, plain
 
@@ -366,7 +367,8 @@ def _health(member: Member, sight: Sight[MemberStatus]) -> str:
         case Unknown(because):
             return because if member.name else f"it has not started yet: {because}"
         case Known(status) if status.errors:
-            return "; ".join(status.errors)
+            said = (next((w for name, w in UNWRITABLE.items() if name in error), error) for error in status.errors)
+            return "; ".join(dict.fromkeys(said))
         case Known(status) if not status.leader:
             return "it knows no leader"
         case Known():

@@ -137,3 +137,17 @@ async def test_corrupt_is_told_and_never_taken_back(full: Full) -> None:
     await alarms.turn()
 
     assert any("CORRUPT" in told for told in alarms.told())
+
+
+async def test_before_it_is_full_a_person_is_told_what_grows(full: Full) -> None:
+    for number in range(100):
+        await full.put(b"/old/%d" % number if number < 80 else b"/sessions/%d/data" % number, QUOTA // 200)
+    await full.rewritten()
+    alarms = full.alarms()
+
+    alarms.seen(await full.look(QUOTA // 2))
+    await alarms.turn()
+
+    (told,) = alarms.told()
+    assert told.startswith("the database will soon be full")
+    assert told.endswith("most of it is /old/ (80%), /sessions/ (20%); it grows by /sessions/ (100%)")

@@ -484,7 +484,9 @@ async def test_an_alarm_is_told_when_it_begins(site: Site, caplog: pytest.LogCap
         await wait_until(lambda: len(a.decisions) > 3, SOON, "it looks again and again")
 
     alarms = [record for record in caplog.records if getattr(record, "event", "") == "alarm"]
-    assert [record.getMessage() for record in alarms] == ["Alarm: the registry cannot be asked: access denied"]
+    assert [record.getMessage() for record in alarms] == [
+        "Alarm: the store cannot be asked, so backups and changes of members wait: access denied"
+    ]
     assert alarms[0].levelno == logging.WARNING
 
 

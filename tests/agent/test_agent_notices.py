@@ -15,6 +15,7 @@ from eco.agent.notices import HOURLY, LATER, OVER, PACE, SOON, TURN, Notices, ma
 from eco.core.decision import Situation
 from eco.core.sight import Known, Unknown
 from eco.core.steps import Hold
+from eco.core.upkeep import FULL
 from tests.status.worlds import decision, healthy, page_of, report_of, reseeded
 
 if TYPE_CHECKING:
@@ -246,3 +247,13 @@ async def test_without_a_webhook_nothing_is_told_and_nothing_runs(tmp_path: Path
 def test_the_same_thing_said_later_has_the_same_mark_and_another_node_has_not() -> None:
     assert mark("a is silent for 12 s at 10.0.0.1:2380") == mark("a is silent for 340 s at 10.0.0.7:2380")
     assert mark("etcd-1 is paused") != mark("etcd-2 is paused")
+
+
+async def test_a_full_database_is_told_soon_and_once_however_its_sentence_goes_on(night: Night, chat: Chat) -> None:
+    night.begin("a", "b")
+    for more in ("the history was compacted", "the keys themselves fill a"):
+        await night.goes_on(SOON / 2 + 2 * PACE, page_of(alarms=(f"{FULL}: {more}",)))
+    assert len(chat.texts) == 1
+
+    await night.goes_on(2 * LATER, page_of(alarms=(FULL,)))
+    assert len(chat.texts) == 1

@@ -17,7 +17,7 @@ from eco.core.agreement import Agreement, agreement
 from eco.core.sight import Known
 from eco.errors import Unavailable
 from eco.etcd.client import EtcdClient
-from eco.etcd.filling import beginning
+from eco.etcd.filling import shares
 from tests.core.test_renewal import leader
 from tests.core.test_upkeep import OPEN
 from tests.core.worlds import observation
@@ -187,4 +187,10 @@ def test_a_window_is_a_part_of_the_day_and_may_reach_over_midnight(
     ],
 )
 def test_keys_are_told_by_their_beginnings(key: bytes, told: str) -> None:
-    assert beginning(key) == told
+    assert shares([(key, 1)]) == f"{told} (100%)"
+
+
+@pytest.mark.parametrize(("keys", "told"), [(b"/sessions/u%d/data", "/sessions/"), (b"job-%d", "job-")])
+def test_many_small_keys_are_told_by_what_they_share(keys: bytes, told: str) -> None:
+    sized = [(b"/registry/pods/x", 25), *((keys % number, 1) for number in range(75))]
+    assert shares(sized) == f"{told} (75%), /registry/pods/ (25%)"

@@ -2,6 +2,7 @@ from __future__ import annotations
 
 import dataclasses
 import json
+import shutil
 import socket
 import time
 from typing import TYPE_CHECKING
@@ -197,3 +198,14 @@ async def test_rights_that_are_needed_only_some_day_are_asked_for() -> None:
 async def test_a_wrong_configuration_is_told_first(eco: Eco, tmp_path: Path) -> None:
     (tmp_path / "eco.yaml").write_text("eco: {}")
     assert (await eco("doctor", "--config", tmp_path / "eco.yaml")).exit_code == 78
+
+
+async def test_an_etcd_without_its_tools_is_told(
+    eco: Eco, tmp_path: Path, addresses: Addresses, etcd_binaries: Binaries
+) -> None:
+    alone = shutil.copy(etcd_binaries.etcd, tmp_path)
+    etcd = {"data-dir": str(tmp_path / "data"), "binary": str(alone)}
+    result = await eco(
+        "doctor", "--config", configure(tmp_path, [FakeAgent("a", addresses.fresh())], etcd=etcd), PATH=""
+    )
+    assert "no etcdutl lies beside" in result.stdout

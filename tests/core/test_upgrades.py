@@ -38,3 +38,8 @@ def test_what_hinders_is_named() -> None:
     assert plan(ill, "3.7.1", KNOWN).hindrances == ("a: NOSPACE", "b does not serve")
     assert "3.5 at most" in plan(nodes("3.5.33"), "3.4.45", KNOWN).hindrances[0]
     assert "major" in plan(nodes("3.7.1"), "4.0.0", KNOWN).hindrances[0]
+
+
+def test_a_version_that_eco_does_not_know_is_a_hindrance() -> None:
+    made = plan((Node("a", "3.7.1"),), "3.9.0", ("3.6.14", "3.7.1"))
+    assert made.hindrances == ("this eco knows etcd up to 3.7.1: upgrade eco first",)

@@ -793,7 +793,8 @@ def _reads(etcd: Etcd) -> bool:
 def environment() -> dict[str, str]:
     """An agent's environment: etcd in PATH, bytecode kept, nothing else of the test's that could steer it."""
     kept = {key: value for key, value in os.environ.items() if not key.startswith(("ECO_", "ETCD_"))}
-    kept.pop("PYTHONDONTWRITEBYTECODE", None)
+    for name in ("PYTHONDONTWRITEBYTECODE", "COLUMNS", "LINES"):
+        kept.pop(name, None)
     return {
         **kept,
         "PYTHONPATH": str(HOSTILE),

@@ -38,7 +38,7 @@ def watching(node: Node, *words: str) -> Iterator[Callable[[], str]]:
 
     argv = [sys.executable, "-m", "eco.cli", *words, "--config", str(node.config)]
     # A test that runs in the background would hand down that Ctrl-C is ignored.
-    argv = ["env", "--default-signal=INT", "--unset=COLUMNS", "--unset=LINES", "TERM=xterm", *argv]
+    argv = ["env", "--default-signal=INT", "TERM=xterm", *argv]
     with subprocess.Popen(argv, stdin=its, stdout=its, stderr=its, env=dict(node.env)) as command:
         try:
             yield shown

@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import re
 import subprocess
-from contextlib import suppress
+import sys
+from contextlib import closing, suppress
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
@@ -62,10 +63,10 @@ def untouched(fleet: Fleet) -> Callable[[], bool]:
 # ---------------------------------------------------------------- NOSPACE
 
 
-def fills_up(node: Node, key: str = "large") -> bool:
+def fills_up(node: Node, key: str = "large", value: str = MEGABYTE) -> bool:
     """Write until etcd says that its database is full."""
     try:
-        node.etcd.put(key, MEGABYTE)
+        node.etcd.put(key, value)
     except NoAnswerError as fault:
         return "space exceeded" in str(fault)
     return False
@@ -84,6 +85,21 @@ def test_a_database_that_is_full_of_history_gets_room_by_itself_row49(new_fleet:
     assert (fleet.ids(), fleet.charters()) == (ids, charters)
     assert all(member_size(node) < 22 << 20 for node in fleet.nodes.values()), "each has room again"
     fleet.judge()
+
+
+def test_a_database_that_fills_up_again_and_again_gets_room_each_time(new_fleet: Callable[..., Fleet]) -> None:
+    """Without a load: a member learns what a compaction has freed only when it writes again."""
+    fleet = new_fleet(extra={"etcd": {"backend-quota": "32Mi"}})
+    fleet.start()
+    fleet.healthy(WAITS)
+
+    for _ in range(3):
+        eventually(lambda: fills_up(fleet["a"], value="x" * 300_000), ROOM, "the database is full")
+        eventually(lambda: told(fleet, "NOSPACE"), WAITS, "it is told", explain=fleet.picture)
+        eventually(lambda: not told_by_one(fleet, "NOSPACE"), 50, "the alarm ends", explain=fleet.picture)
+        fleet.healthy(WAITS)
+
+    assert not any("the keys themselves" in node.told() for node in fleet.nodes.values())
 
 
 def test_a_full_database_gets_room_although_a_member_is_dead_row49(new_fleet: Callable[..., Fleet]) -> None:
@@ -132,14 +148,25 @@ def test_keys_that_fill_a_database_are_told_with_their_beginning_and_left_alone_
     fleet = new_fleet(extra={"etcd": {"backend-quota": "24Mi"}}).born()
     ids, charters = fleet.ids(), fleet.charters()
     numbers = iter(range(1000))
-    eventually(lambda: fills_up(fleet["a"], f"/registry/events/{next(numbers)}"), WAITS, "the database is full")
+    value = "x" * 100_000  # larger ones leave so many free pages behind that a rewriting makes room
+    eventually(lambda: fills_up(fleet["a"], f"/registry/events/{next(numbers)}", value), ROOM, "the database is full")
 
     for words in ("the keys themselves fill a", "most of it is /registry/events/"):
         eventually(partial(told_by_one, fleet, words), WAITS, words, explain=fleet.picture)
 
     assert told(fleet, "NOSPACE")
+    asked = [sys.executable, "-m", "eco.cli", "status", "--config", str(fleet["a"].config)]
+    status = subprocess.run(asked, capture_output=True, text=True, env=dict(fleet["a"].env), check=False)
+    assert status.returncode == 1
+    assert "unhealthy: 3 of 3 nodes serve, but take no writes (NOSPACE)" in status.stdout
+    with closing(fleet["b"].called(timeout=5)) as agent:
+        agent.request("GET", "/")
+        page = agent.getresponse().read().decode()
+    assert "The cluster takes no writes" in page
+    assert "memberID" not in page
     assert (fleet.ids(), fleet.charters()) == (ids, charters)
-    assert len(fleet["a"].etcd.everything("/registry/events/")) == next(numbers) - 1, "no key is missing"
+    acknowledged = {f"/registry/events/{number}" for number in range(next(numbers) - 1)}
+    assert fleet["a"].etcd.everything("/registry/events/").keys() >= acknowledged, "no key is missing"
     fleet.judge()
 
 

@@ -127,8 +127,8 @@ CHOICES = (
     mutant(
         "a silent voter is removed though nobody waits to replace it",
         MEMBERSHIP,
-        "if not view.waiting or not missing:",
-        "if not missing:",
+        " and (view.waiting or view.surplus(view.record_of(member))):",
+        ":",
         f"{LIVES}a_late_voter_is_not_taken_for_a_wiped_one",
     ),
     mutant(

@@ -70,17 +70,17 @@ PREPARED = {
     ),
     "cut-off": Prepared(
         "A node is cut off, and its own page is looked at",
-        "cut off c\nwait 1m",
+        "cut off c\nwait 90s",
         "c",
-        ("a", "b"),
-        ("as far as c can see", "a does not answer", "cut off from here"),
+        ("c",),
+        ("The cluster serves, but c is cut off from it", "a cannot be reached from here"),
     ),
     "no-store": Prepared(
         "The store cannot be reached",
         "store down\nwait 1m",
         "a",
         (),
-        ("The cluster serves, and something needs a look", "the registry cannot be asked"),
+        ("The cluster serves, and something needs a look", "the store cannot be asked"),
     ),
     "bereft": Prepared(
         "Every disk is lost, and there is no snapshot",

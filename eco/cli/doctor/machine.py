@@ -48,6 +48,10 @@ def etcd(config: Config) -> Iterator[Finding]:
         yield wrong("etcd", str(problem), "correct the configuration")
     if found.version.warning:
         yield advice("etcd", found.version.warning, "eco etcd install")
+    if found.etcdutl is None and (found.etcdctl is None or found.version >= (3, 6)):
+        yield wrong(
+            "etcd", f"no etcdutl lies beside {found.etcd}: nothing can be restored or defragmented", "eco etcd install"
+        )
     yield fine("etcd", f"{found.version} at {found.etcd}")
 
 

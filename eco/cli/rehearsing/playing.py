@@ -130,7 +130,7 @@ def _tell(each: Play, *, alone: bool) -> None:
 def _sum(outcome: Outcome) -> str:
     origin = f" from {outcome.origin.value}" if outcome.origin is not None else ""
     parts = (
-        f"{', '.join(outcome.serving) or 'nobody'} of {', '.join(outcome.members) or 'nobody'} serve",
+        f"{', '.join(outcome.serving)} of {', '.join(outcome.members)} serve" if outcome.serving else "nobody serves",
         f"generation {outcome.generation}{origin}",
         "acknowledged writes are lost" if outcome.missing else "nothing is lost",
         *(f"{name} is {situation}" for name, situation in outcome.waiting.items()),

@@ -46,7 +46,7 @@ def _complaints(everybody: tuple[Node, ...]) -> Iterator[str]:
 def _doubt(everybody: tuple[Node, ...]) -> Iterator[str]:
     """Who hears nobody may be the one that is cut off."""
     heard = [node for node in everybody if node.situation]
-    if len(everybody) > 1 and len(heard) == 1:
+    if len(everybody) > 1 and len(heard) == 1 and heard[0].health is not Health.ILL:
         yield f"Or is it {text(heard[0].name)} that is cut off? Then the pages of the others say so."
 
 
