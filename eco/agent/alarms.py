@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import asyncio
 import logging
+from contextlib import suppress
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
@@ -18,7 +19,7 @@ from eco.errors import Corrupt, Refused, Unavailable
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from eco.core.model import Observation
+    from eco.core.model import Member, Observation
     from eco.ports import EtcdApi
 
 log = logging.getLogger(__name__)
@@ -27,6 +28,8 @@ AGAIN = 5.0
 """Seconds between two attempts."""
 SAMPLED = 60.0
 """Seconds for which it stands what fills the database."""
+FOLLOWER = 120.0
+"""Seconds for which a follower's compaction is awaited."""
 COMMITS = 2
 """After which bbolt counts pages as free."""
 NOSPACE = "NOSPACE"
@@ -125,6 +128,13 @@ class Alarms:
     async def _compact(self, view: View, revision: int) -> None:
         """Through every member, mine the last. A member tells what has become free only after further commits, of which
         a full one makes none but for a compaction that it is asked for itself (etcdserver/v3_server.go, Compact)."""
-        for member in sorted(view.voters, key=lambda each: each.id == view.my_id):
-            for _ in range(COMMITS if member.id in view.healthy else 0):
+
+        async def through(member: Member) -> None:
+            for _ in range(COMMITS):
                 await self.api.compact(member.client_urls[:1], revision)
+
+        for follower in (each for each in view.voters if each.id in view.healthy - {view.my_id}):
+            with suppress(TimeoutError, Unavailable, Refused, Corrupt):
+                await asyncio.wait_for(through(follower), FOLLOWER)
+        if view.my_member is not None:
+            await through(view.my_member)

@@ -143,8 +143,9 @@ class Backups:
         if view.serving and (self._begun is None or self._begun[0] != view.generation):
             self._begun = (view.generation, self._now())
             self._checked = None
-        if fresh := doubted(view) - self._doubted:
-            self._doubted, self._doubted_at = self._doubted | fresh, self._now()
+        before, self._doubted = self._doubted, doubted(view)
+        if self._doubted - before:
+            self._doubted_at = self._now()
         if _ends(o) and not wanted and self._limit is not None and not self._limit.expired():
             self._limit.reschedule(0)  # etcd's end would wait for the stream's
         self._woken.set()
@@ -262,7 +263,7 @@ class Backups:
     async def _save(self, view: View, status: MemberStatus, because: str) -> SnapshotOutcome:
         if any("CORRUPT" in error for error in status.errors):
             raise Refused("etcd has raised the alarm CORRUPT: no snapshot is taken of data that may be wrong")
-        if view.my_id in doubted(view):
+        if view.my_id in self._doubted:
             raise Refused("the data of this member differs from another's: no snapshot is taken of what may be wrong")
         patience = max(self.least, status.db_size / PACE)
         log.info("Taking a snapshot: %s.", because, extra={"event": "snapshot.begins"})

@@ -12,7 +12,7 @@ from contextlib import suppress
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
-from eco.core.agreement import Agreement, agreement, suspects
+from eco.core.agreement import Agreement, agreement, disputed, doubted, suspects
 from eco.core.model import Comparison
 from eco.core.setups import minor
 from eco.core.view import View, view_of
@@ -53,8 +53,10 @@ class Comparing:
         """A new look."""
         view = self._last = view_of(o)
         self._led = (self._led if self._led is not None else o.now) if view.leading else None
-        if o.upkeep.suspects and self._lapsed(view):
-            self.care.note(suspects=())
+        if view.serving and not (view.leading and self.care.facts.judges):
+            self.care.note(suspects=tuple(sorted(doubted(view))), judges=False)
+        if view.serving and not view.leading and disputed(view):
+            self._not_before = 0.0  # should I come to lead, it is for me to settle
         if self._due(view):
             self._woken.set()
 
@@ -82,16 +84,13 @@ class Comparing:
         self._not_before = self.now() + (self.interval if said is Agreement.SAME else min(self.interval, AGAIN))
         self.care.note(compared=compared)
         if said is not Agreement.UNKNOWN:
-            self.care.note(suspects=suspects(compared[-1], voters))
+            self.care.note(suspects=suspects(compared[-1], voters), judges=True)
         self.changed()
 
-    def _lapsed(self, view: View) -> bool:
-        """Whether a suspicion is old, and another's to renew, or of members that are not the same any more."""
-        stands = view.leading and {*view.o.upkeep.suspects} <= {member.id for member in view.voters}
-        return not stands and self.now() >= self._not_before
-
     def _due(self, view: View) -> bool:
-        if not self.interval or len(view.voters) == 1 or self.now() < self._not_before or not view.o.upkeep.window:
+        if not self.interval or len(view.voters) == 1 or self.now() < self._not_before:
+            return False
+        if not view.o.upkeep.window and not disputed(view):
             return False
         settled = self._led is not None and self.now() - self._led >= min(SETTLED, self.interval)
         alike = len({minor(version) for version in view.versions}) == 1

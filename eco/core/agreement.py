@@ -54,8 +54,22 @@ def suspects(comparison: Comparison, voters: frozenset[Id]) -> tuple[Id, ...]:
 
 
 def doubted(view: View) -> frozenset[Id]:
-    """The suspects of any agent that has compared lately. No snapshot is taken of their data."""
-    return frozenset(view.o.upkeep.suspects).union(*(report.suspects for report in view.reports.values()))
+    """The members of whose data no snapshot is taken: the suspects of the leader's agent, and until that has compared,
+    whoever anybody remembers. So a doubt outlives every single agent. Who is left alone has been chosen."""
+    upkeep, leaders = view.o.upkeep, view.leaders_report
+    if len(view.voters) == 1:
+        return frozenset()
+    if view.leading and upkeep.judges:
+        return frozenset(upkeep.suspects)
+    if leaders is not None and leaders.judges:
+        return frozenset(leaders.suspects)
+    return frozenset(upkeep.suspects).union(*(report.suspects for report in view.reports.values()))
+
+
+def disputed(view: View) -> list[str]:
+    """The names of the voters among them, sorted."""
+    members = doubted(view)
+    return sorted(view.name_of(member) for member in view.voters if member.id in members)
 
 
 def _outliers(comparison: Comparison, voters: frozenset[Id]) -> frozenset[Id]:
@@ -67,7 +81,13 @@ def _outliers(comparison: Comparison, voters: frozenset[Id]) -> frozenset[Id]:
 
 
 def alarms(view: View) -> tuple[str, ...]:
-    """What a person should know of the last comparison."""
+    """What a person should know of the last comparison, or of an earlier one that still stands."""
+    names = disputed(view) if view.leading else []
+    stands = "is in doubt, and no snapshot is taken of it, until all voters can be compared again"
+    return _difference(view) or ((f"the data of {listed(names)} {stands}",) if names else ())
+
+
+def _difference(view: View) -> tuple[str, ...]:
     voters = frozenset(member.id for member in view.voters)
     if not view.o.upkeep.compared or not view.leading:
         return ()

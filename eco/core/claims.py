@@ -22,7 +22,7 @@ if TYPE_CHECKING:
     from eco.core.model import Voter
     from eco.core.policy import Policy
 
-CUT_OFF = "this node reaches no quorum, while a leader gives signs of life in the store"
+UNLISTED = "it answers, and the provider does not list it: bring it back into the group"
 OTHER_DATA = "whose disk holds the data of another: put the right one back"
 
 
@@ -86,9 +86,8 @@ def _awaited(view: View, voter: Voter) -> str:
     if report is not None and report.holding is Holding.LATE:
         return f"{voter.name} (its directory is empty, and perhaps not mounted yet)"
     if report is not None:
-        unlisted = "it answers, and the provider does not list it: bring it back into the group, or shut it down"
         loose = f"{report.situation}, its data is not frozen for number {view.next_number}"
-        return f"{voter.name} ({unlisted if view.presence(voter.name) is None else loose})"
+        return f"{voter.name} ({UNLISTED if view.presence(voter.name) is None else loose})"
     if view.group is not None and voter.name in view.group.kept:
         return f"{voter.name} (it has ended without its {listed([*view.group.kept[voter.name]])})"
     return f"{voter.name} ({sight.because if isinstance(sight, Unknown) else 'not listed, and not said to be gone'})"
@@ -137,19 +136,13 @@ def _unheard(view: View, memory: Memory, policy: Policy) -> str:
 
 def _sign_of_life(view: View, memory: Memory, policy: Policy) -> str:
     """The `alive` counter is a veto only: one that moved while we watched means that somebody serves."""
-    if memory.leaderless_since is None:
+    began, moved = memory.leaderless_since, memory.alive_moved
+    if began is None:
         return "a quorum was just seen to serve"
-    if left := served_elsewhere(view, memory, policy):
+    if moved is not None and moved > began + policy.leaderless and view.o.now - moved < policy.alive_watch:
+        left = policy.alive_watch - (view.o.now - moved)
         return f"a leader's agent has counted in the registry: somebody serves; watching for {left:.0f} s more"
     return ""
-
-
-def served_elsewhere(view: View, memory: Memory, policy: Policy) -> float:
-    """For how many seconds more it counts that a leader gave a sign of life while I saw no quorum; 0 when none did."""
-    began, moved = memory.leaderless_since, memory.alive_moved
-    if began is None or moved is None or moved <= began + policy.leaderless:
-        return 0.0
-    return max(0.0, policy.alive_watch - (view.o.now - moved))
 
 
 def _too_soon(view: View, memory: Memory, policy: Policy) -> str:

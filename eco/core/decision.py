@@ -87,6 +87,8 @@ class Memory(Struct, frozen=True):
     """What my log lacked when my etcd was last started."""
     alive_moved: float | None = None
     """When the `alive` counter was last seen to have moved: somebody serves."""
+    alive_after: float | None = None
+    """When the registry had last been asked before that: it has moved later than this."""
     ticket: str = ""
     """As the leader's agent: whose turn it is to stop, or to start its etcd anew."""
     aloof: tuple[str, float] | None = None

@@ -70,6 +70,7 @@ def remember(view: View, memory: Memory, policy: Policy) -> Memory:
         lack=forgetting.lack(view, memory),
         alive=alive,
         alive_moved=view.o.now if _has_moved(memory.alive, alive) else memory.alive_moved,
+        alive_after=memory.asked if _has_moved(memory.alive, alive) else memory.alive_after,
     )
 
 

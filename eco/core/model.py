@@ -628,7 +628,7 @@ class Upkeep(Struct, frozen=True):
     when the newest snapshot was last known to hold everything, on the observation's clock; `saves`: there are any.
     `passed` are generation and raft index of a snapshot that goes further than the very cluster that it was taken of.
     `contested`: somebody else counts in the registry as the leader's agent, while I am that. `suspects` are the members
-    whose data those comparisons have put in doubt.
+    whose data is in doubt; `judges`: by my own comparison, since I lead.
     """
 
     rewriting: bool = False
@@ -641,6 +641,7 @@ class Upkeep(Struct, frozen=True):
     saved: float | None = None
     passed: tuple[int, int] = (0, 0)
     contested: bool = False
+    judges: bool = False
     suspects: tuple[Id, ...] = ()
 
 
@@ -738,7 +739,9 @@ class Report(Struct, frozen=True):
     unlocks: bool = False
     """It can open what another node has locked in the store."""
     suspects: tuple[Id, ...] = ()
-    """The members whose data may be wrong, by its last comparison."""
+    """The members whose data may be wrong."""
+    judges: bool = False
+    """It knows that by its own comparison, since it leads."""
 
 
 # ---------------------------------------------------------------- the whole

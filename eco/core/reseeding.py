@@ -17,7 +17,7 @@ from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
 
-from eco.core.claims import leaderless, obstacle_to_claim, obstacle_to_source
+from eco.core.claims import UNLISTED, leaderless, obstacle_to_claim, obstacle_to_source
 from eco.core.instants import instant
 from eco.core.model import (
     MEMBER,
@@ -163,7 +163,8 @@ def claim(view: View, memory: Memory, policy: Policy) -> Step:
     why = breach(view) or "an operator asked for it"
     turn = _turn(view, source)
     if turn != view.o.me:
-        return Hold(f"{why}; {turn} founds generation {view.next_number} from {described(source)}")
+        but = f"; {UNLISTED}" if view.presence(turn) is None and not view.wanted else ""
+        return Hold(f"{why}; {turn} founds generation {view.next_number} from {described(source)}{but}")
     return make_ready(view, source, why, bump=not lossless(view) or isinstance(source, Snapshot))
 
 

@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
 
-from eco.core import adrift, agreement, apart, claims, membership, renewal, upkeep
+from eco.core import adrift, agreement, apart, membership, renewal, upkeep
 from eco.core.decision import Decision, Memory, Situation
 from eco.core.lifecycle import classify
 from eco.core.memory import remember
@@ -19,6 +19,8 @@ from eco.core.view import View, view_of
 if TYPE_CHECKING:
     from eco.core.model import Observation
     from eco.core.policy import Policy
+
+CUT_OFF = "this node reaches no quorum, while a leader gives signs of life in the store"
 
 QUIET = frozenset({Situation.SERVING, Situation.PAUSED, Situation.ALIEN, Situation.CONTRADICTION})
 
@@ -74,8 +76,8 @@ def alarms(view: View, memory: Memory, policy: Policy) -> tuple[str, ...]:
     since = memory.unserved_since if memory.unserved_since is not None else view.o.now
     if isinstance(view.o.mine, Unknown) and view.o.now - since >= policy.leaderless:
         told.append(f"my etcd runs and tells me nothing: {view.o.mine.because}")
-    if claims.served_elsewhere(view, memory, policy) and view.at_home and len(view.reports) < len(view.o.peers):
-        told.append(claims.CUT_OFF)
+    if _cut_off(view, memory, policy):
+        told.append(CUT_OFF)
     told += [f"{name} is paused" for name, report in view.reports.items() if report.paused]
     told += [
         *renewal.alarms(view),
@@ -88,6 +90,14 @@ def alarms(view: View, memory: Memory, policy: Policy) -> tuple[str, ...]:
         told.append("another cluster writes to this store under the same name: give copies of machines their own store")
     told += [alarm for alarm in (_denied_life(view), _regressed(view), _rivals(view)) if alarm]
     return tuple(sorted(told))
+
+
+def _cut_off(view: View, memory: Memory, policy: Policy) -> bool:
+    """Whether a leader of my cluster has lately given a sign of life while I saw no quorum, and peers are silent."""
+    began, after = memory.leaderless_since, memory.alive_after
+    if began is None or after is None or after < max(began + policy.leaderless, view.o.now - policy.alive_watch):
+        return False
+    return view.at_home and len(view.reports) < len(view.o.peers)
 
 
 def _denied_life(view: View) -> str:

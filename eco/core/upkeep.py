@@ -133,7 +133,8 @@ def relief(view: View, compacted: int) -> Relief | None:
     if filled := sorted(name for name, status in known.items() if _filled(status, view.quota)):
         size = f"{used // MIB} of {view.quota // MIB} MiB"
         return Await(f"the keys themselves fill {', '.join(filled)} ({size}): delete some, or raise etcd.backend-quota")
-    return Await("the members' databases are rewritten, one after the other")
+    waits = "no database is rewritten until etcd's new settings are in force, or taken back"
+    return Await(waits if view.outdated else "the members' databases are rewritten, one after the other")
 
 
 def refusing(alarms: Iterable[str]) -> str:

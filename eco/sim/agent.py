@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING
 from eco.agent.alarms import Alarms
 from eco.agent.backup import Backups
 from eco.agent.care import Care
+from eco.agent.comparing import Comparing
 from eco.agent.journal import Journal, gist
 from eco.agent.loop import Loop
 from eco.agent.restoring import Restoring
@@ -50,6 +51,8 @@ REWRITING = (1.0, 100.0)
 """Seconds that a database takes to be rewritten."""
 FIRST_PAUSE, LONGEST_PAUSE = 0.5, 30.0
 STOPPED = 0
+COMPARED = 900.0
+"""Seconds between two comparisons of the members' data."""
 
 
 class Record(Journal):
@@ -96,6 +99,7 @@ class Agent:
         self.backups = Backups(
             self.world, Schedule(interval=stage.snapshots_every), Retention(), self.loop.has_news, self.loop.wake
         )
+        self.comparing = Comparing(self.world.api, self.world.care, COMPARED, self.world.now, self.loop.has_news)
         self.alarms = Alarms(self.world.api, self.world.now, self.loop.has_news)
         self.started_at = self.world.now()
         self.task: asyncio.Task[int] | None = None
@@ -178,7 +182,7 @@ class Agent:
         self.loop.looker.remembered(self.machine.volume.known)
         self.loop.listed = await self._myself()
         async with asyncio.TaskGroup() as tasks:
-            beside = [tasks.create_task(work) for work in (self.backups.run(), self.alarms.run())]
+            beside = [tasks.create_task(chore.run()) for chore in (self.backups, self.alarms, self.comparing)]
             await self.loop.run()
             for task in beside:
                 task.cancel()
@@ -225,6 +229,7 @@ class Agent:
         self.backups.seen(o, wanted=decision.memory.unsaved)
         self.world.care.note(window=True, saves=self.backups.schedule.on, saved=self.backups.saved())
         self.alarms.seen(o)
+        self.comparing.seen(o)
         self.page = compose(
             o,
             decision,

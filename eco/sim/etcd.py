@@ -114,6 +114,8 @@ class Files:
     rotten: bool = False
     baseless: bool = False
     """It is the database alone that is rotten: with another one its log can be applied."""
+    altered: bool = False
+    """A value in its database is another than the one that was written, and no checksum tells."""
     torn: bool = False
     """The end of its log cannot be kept in an extraction."""
     voters: Mapping[Id, tuple[str, ...]] = field(default_factory=dict)

@@ -290,9 +290,9 @@ class StageEtcd(Port):
         await self._answering(urls)
 
     async def digest(self, urls: Sequence[str], revision: int) -> tuple[str, int]:
-        """As `EtcdApi.digest`: nobody's data is altered on the stage."""
-        await self._answering(urls)
-        return str(revision), 0
+        """As `EtcdApi.digest`."""
+        _, process = await self._answering(urls)
+        return f"{revision}{process.files.member if process.files.altered else ''}", 0
 
     async def _answering(self, urls: Sequence[str]) -> tuple[Cluster, Etcd]:
         trouble = Unavailable("no client URL is known")

@@ -12,9 +12,9 @@ from typing import TYPE_CHECKING
 from msgspec import Struct
 from msgspec.structs import replace
 
-from eco.core.claims import CUT_OFF
 from eco.core.decision import Situation
 from eco.core.seeding import listed
+from eco.core.tick import CUT_OFF
 from eco.core.upkeep import refusing
 
 if TYPE_CHECKING:

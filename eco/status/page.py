@@ -277,6 +277,7 @@ def _report(o: Observation, d: Decision, holding: Holding, *, volume: str, waiti
         adrift=view.adrift,
         listed=view.wanted,
         suspects=o.upkeep.suspects,
+        judges=o.upkeep.judges,
     )
 
 

@@ -140,8 +140,8 @@ async def test_corrupt_is_told_and_never_taken_back(full: Full) -> None:
 
 
 async def test_before_it_is_full_a_person_is_told_what_grows(full: Full) -> None:
-    for number in range(100):
-        await full.put(b"/old/%d" % number if number < 80 else b"/sessions/%d/data" % number, QUOTA // 200)
+    for number in range(200):
+        await full.put(b"/old/%d" % number if number < 160 else b"/sessions/%d/data" % number, QUOTA // 400)
     await full.rewritten()
     alarms = full.alarms()
 

@@ -95,7 +95,7 @@ def test_a_database_that_fills_up_again_and_again_gets_room_each_time(new_fleet:
 
     for _ in range(3):
         eventually(lambda: fills_up(fleet["a"], value="x" * 300_000), ROOM, "the database is full")
-        eventually(lambda: told(fleet, "NOSPACE"), WAITS, "it is told", explain=fleet.picture)
+        eventually(lambda: told_by_one(fleet, "NOSPACE"), WAITS, "it is told", explain=fleet.picture)
         eventually(lambda: not told_by_one(fleet, "NOSPACE"), 50, "the alarm ends", explain=fleet.picture)
         fleet.healthy(WAITS)
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from eco.sim.stage import healthy
-from tests.sim.stories import AVAILABLE, WELL, generations, leave_only, serving, told
+from tests.sim.stories import AVAILABLE, WELL, frozen, generations, leave_only, order, serving, told
 
 if TYPE_CHECKING:
     from eco.sim.stage import Stage
@@ -79,3 +79,27 @@ def test_dead_voters_are_removed_once_the_group_has_shrunk_without_them() -> Non
         await stage.until(healthy("abc"), WELL, "three vote, and can spare one again")
 
     told("abcde", story)
+
+
+def test_a_silent_voter_that_is_listed_stays_although_fewer_are_desired() -> None:
+    async def story(stage: Stage) -> None:
+        stage.machines["c"].lose_power()
+        stage.provider.desired = 2
+        await stage.for_seconds(WELL)
+
+        assert len(serving(stage).voters()) == 3
+
+    told("abc", story)
+
+
+def test_an_omitted_voter_that_has_frozen_the_best_log_is_named_with_the_way_out() -> None:
+    async def story(stage: Stage) -> None:
+        await unlisted_survivor(stage)
+
+        await order(stage, 2)
+
+        await stage.until(frozen(stage.machines["b"]), WELL, "it is frozen")
+        await stage.for_seconds(PATIENCE)
+        assert "bring it back into the group" in stage.scene()
+
+    told("ab", story, policy=AVAILABLE)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 from html import unescape
+from typing import TYPE_CHECKING
 
 import pytest
 from msgspec.structs import replace
@@ -16,8 +17,12 @@ from eco.status.certificates import Certificate
 from eco.status.health import WORDS, Health, nodes, verdict
 from eco.status.page import MemberRow, Told
 from eco.status.sheet import POLICY, Reader, sheet
+from tests.sim import stories
 from tests.status.situations import PREPARED, page
 from tests.status.worlds import INSTANCES, decision, empty, healthy, page_of, recovering, report_of, reseeded
+
+if TYPE_CHECKING:
+    from eco.sim.stage import Stage
 
 EVIL = '<script>alert("x")</script><img src=x onerror=alert(1)>'
 
@@ -134,3 +139,23 @@ def test_only_an_operator_gets_buttons_and_others_hear_how_to_become_one() -> No
     assert b'href="/sign-in"' in sheet(page_of(), Reader(here=True))
     buttons = sheet(page_of(), Reader(may_ask=True)).decode()
     assert re.findall(r'action="/([a-z-]+)"', buttons) == ["snapshot", "pause", "move-leader"]
+
+
+def test_a_sign_of_life_that_is_only_read_late_does_not_pass_for_a_cluster_that_serves() -> None:
+    async def story(stage: Stage) -> None:
+        late = stories.followers(stage)[0]
+        stage.store.cut.add(late.name)
+        await stage.for_seconds(130.0)
+        destroyed = set(stage.machines) - {late.name}
+        for name in sorted(destroyed):
+            stage.take_away(name, gone=False)
+        await stage.for_seconds(30.0)
+
+        stage.store.heal()
+        await stage.for_seconds(30.0)
+
+        assert late.agent is not None
+        assert late.agent.page is not None
+        assert "The cluster does not serve" in first_lines(sheet(late.agent.page))
+
+    stories.told("abc", story)

@@ -52,6 +52,7 @@ def etcd(config: Config) -> Iterator[Finding]:
         yield wrong(
             "etcd", f"no etcdutl lies beside {found.etcd}: nothing can be restored or defragmented", "eco etcd install"
         )
+        return
     yield fine("etcd", f"{found.version} at {found.etcd}")
 
 

@@ -1,0 +1,78 @@
+"""A member's data is altered in silence: no snapshot is taken of it once that is known, whoever comes and goes."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from eco.sim.agent import COMPARED
+from eco.sim.stage import healthy
+from tests.sim.stories import LONG, WELL, followers, leader, serving, told, wipe
+
+if TYPE_CHECKING:
+    from eco.sim.machine import Machine
+    from eco.sim.stage import Stage
+
+OFTEN = 10.0
+
+
+def alter(machine: Machine) -> str:
+    """Gives its member id."""
+    assert machine.volume.files is not None
+    machine.volume.files.altered = True
+    return machine.volume.files.member
+
+
+def undecided(stage: Stage) -> bool:
+    agent = leader(stage).agent
+    return agent is not None and agent.page is not None and "a person has to choose" in "".join(agent.page.alarms)
+
+
+def test_the_odd_one_is_replaced_and_a_sound_one_takes_a_snapshot_at_once() -> None:
+    async def story(stage: Stage) -> None:
+        await stage.until(lambda _: bool(stage.snapshots), WELL, "the first snapshot")
+        odd = followers(stage)[0]
+        member, before = alter(odd), {*stage.snapshots}
+
+        await stage.until(lambda _: member not in serving(stage).members, COMPARED + LONG, "it is removed")
+        await stage.until(healthy("abc"), WELL, "well")
+        await stage.for_seconds(LONG)
+
+        assert len(stage.snapshots.keys() - before) == 1
+
+    told("abc", story, snapshots_every=10 * COMPARED)
+
+
+def test_a_doubt_outlives_the_agent_that_has_compared_and_ends_when_a_person_has_chosen() -> None:
+    async def story(stage: Stage) -> None:
+        (odd,) = followers(stage)
+        alter(odd)
+        await stage.until(undecided, COMPARED + LONG, "it is found")
+        await stage.for_seconds(OFTEN)
+        before = {*stage.snapshots}
+
+        leader(stage).kill_agent()
+        await stage.for_seconds(LONG)
+
+        assert stage.snapshots.keys() == before
+        assert undecided(stage)
+        wipe(odd)
+        await stage.until(lambda _: stage.snapshots.keys() != before, WELL, "snapshots are taken again")
+
+    told("ab", story, snapshots_every=OFTEN)
+
+
+def test_a_doubt_ends_for_all_when_the_members_agree_again() -> None:
+    async def story(stage: Stage) -> None:
+        (odd,) = followers(stage)
+        alter(odd)
+        await stage.until(undecided, COMPARED + LONG, "it is found")
+        await stage.for_seconds(OFTEN)
+        before, files = {*stage.snapshots}, odd.volume.files
+        assert files is not None
+
+        files.altered = False
+
+        await stage.until(lambda _: stage.snapshots.keys() != before, WELL + LONG, "snapshots are taken again")
+        assert not undecided(stage)
+
+    told("ab", story, snapshots_every=OFTEN)
