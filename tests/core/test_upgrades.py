@@ -22,7 +22,6 @@ def nodes(*versions: str) -> tuple[Node, ...]:
         (("3.5.33",) * 3, "3.7.1", ("3.6.14", "3.7.1"), False),
         (("3.5.33", "3.6.14", "3.6.14"), "3.7.1", ("3.6.14", "3.7.1"), False),
         (("3.7.1",) * 3, "3.5.33", ("3.6.14", "3.5.33"), True),
-        (("3.7.1",) * 3, "3.9.0", ("3.8", "3.9.0"), False),
     ],
 )
 def test_the_way_goes_minor_version_by_minor_version(
@@ -42,4 +41,5 @@ def test_what_hinders_is_named() -> None:
 
 def test_a_version_that_eco_does_not_know_is_a_hindrance() -> None:
     made = plan((Node("a", "3.7.1"),), "3.9.0", ("3.6.14", "3.7.1"))
+    assert made.versions == ("3.8", "3.9.0")
     assert made.hindrances == ("this eco knows etcd up to 3.7.1: upgrade eco first",)

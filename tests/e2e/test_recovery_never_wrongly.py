@@ -142,7 +142,7 @@ def test_without_the_store_a_proven_loss_waits_for_it_row27(hasty: Fleet) -> Non
     hasty.lose_store()
     revive(others(hasty, survivor))
 
-    survivor.says("registry", WAITS)
+    survivor.says("the store cannot be asked", WAITS)
     throughout(lambda: not survivor.is_serving(), LONGER, "nobody serves")
 
     hasty.find_store()

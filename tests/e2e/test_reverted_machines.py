@@ -119,6 +119,7 @@ def test_a_revert_that_left_no_trace_is_found_by_comparing(new_fleet: Callable[.
 
     eventually(is_found, WELL, "the odd one out is replaced", explain=fleet.picture)
     assert len(leader.etcd.everything("k/")) == 51
+    fleet.convicted = True  # nothing tells of what such a revert has lost (decision 40)
 
 
 @pytest.mark.parametrize("elections", [0, pytest.param(3, marks=pytest.mark.long)])

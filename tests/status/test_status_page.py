@@ -255,7 +255,7 @@ def test_each_member_has_a_row_with_what_it_says_or_why_it_does_not() -> None:
     assert {id_: (row.role, row.leader, row.health) for id_, row in rows.items()} == {
         "10": ("voter", True, "answers"),
         "20": ("voter", False, "it knows no leader"),
-        "30": ("voter", False, "alarm: NOSPACE; etcdserver: no space"),
+        "30": ("voter", False, "etcd refuses writes, its database is full (NOSPACE); etcdserver: no space"),
         "40": ("learner", False, "it has not started yet: connection refused"),
         "50": ("voter", False, "it was not asked"),
     }
