@@ -7,7 +7,8 @@
 # signals on and leaves no zombies. The base image can be another, from a mirror and by its digest, say:
 #   --build-arg PYTHON=registry.example.com/python@sha256:…
 
-ARG PYTHON=docker.io/library/python:3.11.14-slim-bookworm
+# The digest is that of the index, which has every architecture.
+ARG PYTHON=docker.io/library/python:3.11.14-slim-bookworm@sha256:65a93d69fa75478d554f4ad27c85c1e69fa184956261b4301ebaf6dbb0a3543d
 
 FROM ${PYTHON} AS build
 ARG UV=0.13.15
@@ -30,7 +31,7 @@ ARG RELEASES=https://github.com/etcd-io/etcd/releases/download
 RUN mkdir /opt/etcd && XDG_CACHE_HOME=/tmp/cache /opt/eco/bin/python -c "import sys; from eco.etcd.install import install; \
       install(sys.argv[1], progress=print, releases=sys.argv[2])" "${ETCD}" "${RELEASES}" \
  && find /tmp/cache -name 'etcd*' -type f -exec cp {} /opt/etcd/ ';' \
- && for program in etcd etcdctl etcdutl; do /opt/etcd/$program version 2>/dev/null || /opt/etcd/$program --version; done \
+ && /opt/etcd/etcd --version && /opt/etcd/etcdctl version && /opt/etcd/etcdutl version \
  && /opt/eco/bin/pip uninstall --yes uv pip
 
 FROM ${PYTHON}
