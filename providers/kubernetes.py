@@ -22,6 +22,7 @@ from __future__ import annotations
 
 import asyncio
 import logging
+import math
 import os
 import re
 import socket
@@ -162,6 +163,9 @@ class StatefulSet:
     """The pods of a StatefulSet; it asks the Kubernetes API, and does without where that is silent."""
 
     summary: ClassVar[str] = "the pods of this pod's StatefulSet, as many as its spec.replicas says"
+    linger: ClassVar[float] = 30.0
+    """Seconds that the pods' last addresses are used when nobody tells them any more: as long as a DNS may remember
+    one, and longer than a node waits for its turn to stop."""
 
     def __init__(self, api: Api, volume: str = "data") -> None:
         """`volume` is the name of the pod's volume that holds the data directory."""
@@ -176,6 +180,8 @@ class StatefulSet:
         self._mine = ""
         """The uid of what stands for my volume, as first told: a pod deleted by force runs on for a while, and the
         next one's claim has the same name."""
+        self._ips: dict[str, tuple[str, ...]] = {}
+        self._ips_until = 0.0
         self._watches: dict[str, asyncio.Task[None]] = {}
 
     @classmethod
@@ -208,7 +214,19 @@ class StatefulSet:
                 self._group = self._without_api(place, str(trouble))
                 self._good_until = now + RETRY
             self._tell(self._group.partial)
-        return self._group
+        return self._located(self._group, asyncio.get_running_loop().time())
+
+    def _located(self, group: Group, now: float) -> Group:
+        """`helm uninstall` takes the Service, and with it the pods' names, before they stop. Agents that do not hear
+        each other then all leave the final snapshot to the others."""
+        if any(instance.ips is not None for instance in group.instances):
+            self._ips = {instance.name: instance.ips for instance in group.instances if instance.ips}
+            self._ips_until = math.inf
+            return group
+        self._ips_until = min(self._ips_until, now + self.linger)
+        if now >= self._ips_until:
+            return group
+        return replace(group, instances=tuple(replace(i, ips=self._ips.get(i.name)) for i in group.instances))
 
     async def hear(self, news: News) -> None:
         """Nobody waits for it: the pod is told to stop, and has its grace period."""

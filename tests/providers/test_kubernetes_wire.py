@@ -5,7 +5,7 @@ from __future__ import annotations
 import subprocess
 from functools import partial
 from pathlib import Path
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, ClassVar
 
 import pytest
 
@@ -107,9 +107,31 @@ async def test_where_the_pods_are_is_known_before_the_dns_knows(api: PlayedApi, 
     api.places["etcd-0"] = ["10.0.0.2"]
     api.moves.put({"type": "MODIFIED", "object": claim("members-x7k2p")})
     await until(provider, lambda group: places(group) == [("10.0.0.2",), ("10.0.0.1", "fd00::1"), ()])
-    api.refuses = (500, "restarting")
-    api.moves.put({"type": "MODIFIED", "object": claim("members-x7k2p", 6)})
-    assert set(places(await until(provider, lambda group: group.partial != ""))) == {None}, "they may move meanwhile"
+
+
+class Forgetful(StatefulSet):
+    linger: ClassVar[float] = 0.5
+
+
+@pytest.mark.parametrize("gone", ["the Service", "the account"])
+async def test_pods_that_are_uninstalled_still_find_each_other_to_stop_in_order(
+    api: PlayedApi, server: PlayedServer, pair: Path, gone: str
+) -> None:
+    provider, _ = Forgetful.parse({"server": server.url, "account": str(pair)}, Path("/"))
+    assert provider is not None
+    api.places = {"etcd-0": ["10.0.0.2"], "etcd-1": ["10.0.0.1"]}
+    try:
+        before = await provider.look()
+        await wait_until(lambda: any(path.startswith(f"{CLAIMS}?watch") for path in api.asked), PATIENCE, "it watches")
+
+        api.places, api.refuses = None, (401, "Unauthorized") if gone == "the account" else None
+        api.events.put({"type": "ADDED", "object": claim("any")})
+
+        after = await until(provider, lambda group: group != before)
+        assert [instance.ips for instance in after.instances] == [("10.0.0.2",), ("10.0.0.1",), None]
+        await until(provider, lambda group: {instance.ips for instance in group.instances} == {None})  # pods move
+    finally:
+        await provider.close()
 
 
 async def test_who_may_not_know_where_the_pods_are_asks_the_dns(provider: StatefulSet) -> None:
