@@ -9,7 +9,7 @@ metadata:
     helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
 spec:
   restartPolicy: Never
-  # It makes itself a certificate, as a member could.
+  # It makes itself a certificate, as a member could: root's, the one user that is sure to be there when etcd's users are on.
   serviceAccountName: {{ include "eco.account" . }}
   enableServiceLinks: false
   securityContext: {{- toYaml (omit .Values.podSecurityContext "sysctls") | nindent 4 }}
@@ -34,10 +34,21 @@ spec:
       args:
         - |
           {{- if include "eco.own" . }}
-          eco tls issue --user helm-test --days 0.1 --out /tmp
-          export ETCDCTL_CACERT=/tmp/ca.crt ETCDCTL_CERT=/tmp/helm-test.crt ETCDCTL_KEY=/tmp/helm-test.key
+          eco tls issue --user root --days 0.1 --out /tmp
+          export ETCDCTL_CACERT=/tmp/ca.crt ETCDCTL_CERT=/tmp/root.crt ETCDCTL_KEY=/tmp/root.key
           {{- else if .Values.certificates.client }}
           export ETCDCTL_CACERT=/etc/eco-client/ca.crt ETCDCTL_CERT=/etc/eco-client/tls.crt ETCDCTL_KEY=/etc/eco-client/tls.key
+          {{- end }}
+          {{- $acl := dig "etcd" "init-acl" dict .Values.config | default dict }}
+          {{- $written := ternary "rootPassword" "root-password" (hasKey $acl "rootPassword") }}
+          {{- if get $acl "root-password-env" }}
+          export ETCDCTL_USER="root:$(printenv {{ get $acl "root-password-env" | squote }})"
+          {{- else if get $acl "root-password-file" }}
+          export ETCDCTL_USER="root:$(cd /etc/eco && cat {{ get $acl "root-password-file" | squote }})"
+          {{- else if and (get $acl $written) (not (include "eco.own" .)) }}
+          # Read there, so that it stands in no pod's description.
+          export ETCDCTL_USER="root:$(python -c 'import sys, yaml
+          print(yaml.safe_load(sys.stdin)["eco"]["etcd"]["init-acl"]["{{ $written }}"])' </etc/eco/eco.yaml)"
           {{- end }}
           key="eco/helm-test/$HOSTNAME"
           etcdctl put "$key" written
