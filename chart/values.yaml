@@ -66,6 +66,11 @@ networkPolicy:
   enabled: true
   # Who else may use etcd: true is everybody; false only pods of this namespace that have the label <fullname>-client: "true".
   allowExternal: true
+  egress:
+    # Members may call each other, the DNS and what the rules name, and nothing else. A namespace that denies all by default needs it.
+    enabled: false
+    # Rules as a NetworkPolicy has them, for the API server (its own port, behind its Service), the bucket and webhooks.
+    rules: [{ports: [{port: 443}, {port: 6443}]}]
 
 podMonitor:
   # For the Prometheus operator: eco's metrics and etcd's.

@@ -7,7 +7,7 @@ metadata:
 spec:
   podSelector:
     matchLabels: {{- include "eco.selector" . | nindent 6 }}
-  policyTypes: [Ingress]
+  policyTypes: [Ingress{{ if .Values.networkPolicy.egress.enabled }}, Egress{{ end }}]
   ingress:
     # Members among themselves.
     - from:
@@ -29,4 +29,17 @@ spec:
     - ports:
         - {port: status}
         - {port: metrics}
+  {{- if .Values.networkPolicy.egress.enabled }}
+  egress:
+    - to:
+        - podSelector:
+            matchLabels: {{- include "eco.selector" . | nindent 14 }}
+    # Wherever it is: in pods, or on the node.
+    - ports:
+        - {port: 53, protocol: UDP}
+        - {port: 53, protocol: TCP}
+    {{- with .Values.networkPolicy.egress.rules }}
+    {{- toYaml . | nindent 4 }}
+    {{- end }}
+  {{- end }}
 {{- end }}

@@ -8,7 +8,9 @@ from typing import TYPE_CHECKING, Any
 import pytest
 import yaml
 
+from eco.agent.claiming import GRACE
 from eco.config import load
+from eco.core.policy import Policy
 from tests.kubernetes.control_plane import rendered
 
 if TYPE_CHECKING:
@@ -33,7 +35,7 @@ MANY = {
     "memory": {"persistence__enabled": False, "persistence__medium": "Memory"},
     "s3": {"config": {"snapshot": {"provider": "s3", "bucket": "backups"}}},
     "clear text": {"config__etcd": CLEAR},
-    "closed": {"networkPolicy__allowExternal": False},
+    "closed": {"networkPolicy__allowExternal": False, "networkPolicy__egress__enabled": True},
     "open": {"networkPolicy__enabled": False, "podDisruptionBudget__enabled": False},
     "extras": {
         "extraEnv": [{"name": "A", "value": "b"}],
@@ -135,6 +137,20 @@ def test_the_network_policy_lets_in_whom_it_says(external: bool, everybody: bool
     clients = one("NetworkPolicy", rendered(networkPolicy__allowExternal=external))["spec"]["ingress"][1]
     assert clients["ports"] == [{"port": "client"}]
     assert ("from" not in clients) is everybody
+
+
+def test_the_network_policy_limits_where_members_go_only_when_asked_to() -> None:
+    assert one("NetworkPolicy", rendered())["spec"]["policyTypes"] == ["Ingress"]
+    bucket = {"ports": [{"port": 9000}]}
+    spec = one("NetworkPolicy", rendered(networkPolicy__egress={"enabled": True, "rules": [bucket]}))["spec"]
+    assert spec["policyTypes"] == ["Ingress", "Egress"]
+    assert (spec["egress"][0]["to"], spec["egress"][-1]) == ([{"podSelector": spec["podSelector"]}], bucket)
+
+
+def test_the_grace_period_outlasts_the_longest_stop_and_its_final_snapshot() -> None:
+    policy = Policy()
+    waiting = max(policy.leave_patience, policy.stop_patience + policy.final_patience)
+    assert pod()["terminationGracePeriodSeconds"] > waiting + GRACE + policy.final_patience
 
 
 def test_rights_are_no_more_than_what_is_used() -> None:
