@@ -24,6 +24,8 @@ NAME = "etcd"
 FULL = f"{NAME}-eco"
 """What the chart calls everything of that release."""
 IMAGE = os.environ.get("IMAGE", "localhost/eco:test")
+CLEAR = {f"{side}-transport-security": {"auto-tls": False} for side in ("client", "peer")}
+"""`config.etcd` without TLS."""
 
 BIRTH = 180.0
 """Seconds for pods to be scheduled, started and ready: the API server, the kubelet and all pods may share two cores."""
@@ -123,6 +125,10 @@ class Release:
     def placed(self) -> dict[str, str]:
         """The node of each."""
         return {name: each["spec"].get("nodeName", "") for name, each in self.pods().items()}
+
+    def etcdctl(self, ordinal: int, *words: str) -> str:
+        """In that pod, in clear text."""
+        return self.kubectl("exec", pod(ordinal), "--", "etcdctl", *words)
 
     def scale(self, size: int) -> None:
         self.kubectl("scale", f"statefulset/{FULL}", f"--replicas={size}")

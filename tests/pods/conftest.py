@@ -34,6 +34,8 @@ def namespace() -> Iterator[str]:
     name = f"eco-{os.getpid()}-{time.time_ns() % 10**6}"
     run("kubectl", "create", "namespace", name)
     yield name
+    # First: a namespace that finds pods in it looks again only after half their grace period.
+    run("kubectl", "-n", name, "delete", "statefulset,pod", "--all", "--timeout=5m", timeout=400)
     run("kubectl", "delete", "namespace", name, "--timeout=5m", timeout=400)
 
 

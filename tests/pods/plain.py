@@ -3,9 +3,11 @@
 from __future__ import annotations
 
 import os
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 
 from tests.pods.cluster import FULL, IMAGE, NAME, Release, names
+
+LABELS = {"app.kubernetes.io/instance": NAME, "app.kubernetes.io/name": "etcd"}
 
 
 @dataclass
@@ -13,11 +15,14 @@ class Plain(Release):
     """Everything has the names that the chart gives it, but for the headless Service if it is another."""
 
     service: str = f"{FULL}-members"
+    user: int = 2379
+    flags: dict[str, str] = field(default_factory=dict)
+    """Further ones of etcd, or others."""
+    peers: str = "http"
 
     def install(self) -> None:
         """Its headless Service and the StatefulSet."""
-        labels = {"app.kubernetes.io/instance": NAME}
-        service = {"clusterIP": "None", "publishNotReadyAddresses": True, "selector": labels, "ports": [{"port": 2379}]}
+        service = {"clusterIP": "None", "publishNotReadyAddresses": True, "selector": LABELS, "ports": [{"port": 2379}]}
         container = {
             "name": "etcd",
             "image": IMAGE,
@@ -31,15 +36,15 @@ class Plain(Release):
             claim["storageClassName"] = of
         pods = {
             "shareProcessNamespace": True,  # so that etcd can be killed by who stands beside it
-            "securityContext": {"runAsUser": 2379, "fsGroup": 2379},
+            "securityContext": {"runAsUser": self.user, "fsGroup": self.user},
             "containers": [container],
         }
         stateful = {
             "replicas": 3,
             "serviceName": self.service,
             "podManagementPolicy": "Parallel",
-            "selector": {"matchLabels": labels},
-            "template": {"metadata": {"labels": labels}, "spec": pods},
+            "selector": {"matchLabels": LABELS},
+            "template": {"metadata": {"labels": LABELS}, "spec": pods},
             "volumeClaimTemplates": [{"metadata": {"name": "data"}, "spec": claim}],
         }
         self.apply(
@@ -53,8 +58,9 @@ class Plain(Release):
             "data-dir": "/var/lib/etcd/data",
             "listen-client-urls": "http://0.0.0.0:2379",
             "advertise-client-urls": f"http://$(POD_NAME).{self.service}:2379",
-            "listen-peer-urls": "http://0.0.0.0:2380",
-            "initial-advertise-peer-urls": f"http://$(POD_NAME).{self.service}:2380",
+            "listen-peer-urls": f"{self.peers}://0.0.0.0:2380",
+            "initial-advertise-peer-urls": f"{self.peers}://$(POD_NAME).{self.service}:2380",
             "listen-metrics-urls": "http://0.0.0.0:2381",
-            "initial-cluster": ",".join(f"{name}=http://{name}.{self.service}:2380" for name in names(3)),
+            "initial-cluster": ",".join(f"{name}={self.peers}://{name}.{self.service}:2380" for name in names(3)),
+            **self.flags,
         }

@@ -87,6 +87,24 @@ def test_members_keep_away_from_each_others_nodes(release: Release) -> None:
     assert len(set(release.placed().values())) == min(3, len(release.nodes()))
 
 
+def test_the_status_page_knows_the_zone_of_each_members_node(release: Release) -> None:
+    labels = {each["metadata"]["name"]: each["metadata"]["labels"] for each in release.get("nodes")["items"]}
+    zones = {name: labels[node].get("topology.kubernetes.io/zone", "") for name, node in release.placed().items()}
+    assert {row["name"]: row.get("zone", "") for row in release.pages()[pod(0)]["instances"]} == zones
+
+
+def test_the_first_process_leaves_no_zombies(release: Release) -> None:
+    def shell(script: str) -> str:
+        return release.kubectl("exec", pod(0), "-c", "eco", "--", "sh", "-c", script)
+
+    orphan = shell("sleep 1000 >/dev/null 2>&1 & echo $!").strip()
+    assert "PPid:\t1\n" in shell(f"cat /proc/{orphan}/status")
+
+    shell(f"kill {orphan}")
+
+    eventually(lambda: orphan not in shell("ls /proc").split(), 10, "it is gone", pause=0.5)
+
+
 def test_what_the_members_did_is_told_by_the_statefulset(release: Release) -> None:
     told = release.kubectl("describe", "statefulset", FULL)
     assert "Found" in told.partition("Events:")[2], told

@@ -2,42 +2,39 @@
 
 from __future__ import annotations
 
-import json
+import logging
 
 from tests.e2e.patience import eventually
-from tests.pods.cluster import FULL, Release, pod
+from tests.pods.cluster import NAME, CommandError, Release, lineages
 from tests.pods.plain import Plain
+from tests.pods.takeover import take_over
 
-CLEAR = {f"{side}-transport-security": {"auto-tls": False} for side in ("client", "peer")}
-
-
-def etcdctl(release: Release, ordinal: int, *words: str) -> str:
-    return release.kubectl("exec", pod(ordinal), "--", "etcdctl", *words)
+log = logging.getLogger(__name__)
 
 
-def test_a_plain_statefulset_is_taken_over_pod_by_pod(namespace: str) -> None:
+def speaks_tls(release: Release) -> bool:
+    """Whether every member is known to its peers by such an address alone."""
+    try:
+        members = release.etcdctl(0, "member", "list").splitlines()
+    except CommandError:
+        return False
+    return all("http://" not in member.split(", ")[3] for member in members)
+
+
+def test_a_plain_statefulset_is_taken_over_pod_by_pod_and_then_learns_tls(namespace: str) -> None:
     plain = Plain(namespace, service="plain")
     plain.install()
     plain.rolled()
-    etcdctl(plain, 0, "put", "before", "1")
-    (told,) = json.loads(etcdctl(plain, 0, "endpoint", "status", "-w", "json"))
 
-    plain.kubectl("delete", "statefulset", FULL, "--cascade=orphan")
-    release = Release(namespace, {"config.etcd": CLEAR, "persistence.subPath": "data", "networkPolicy.enabled": False})
-    release.install()
-    for ordinal in range(3):  # the controller makes none before those with a lower number are its own
-        before = release.uids()[pod(ordinal)]
-        release.kubectl("delete", "pod", pod(ordinal))
-        release.kubectl("annotate", "statefulset", FULL, f"taken-over={ordinal}", "--overwrite")
+    release, witness = take_over(plain)
+    since = witness.flowing()
+    both = {"client-transport-security": {"clear-text": True}}
+    release.upgrade(config__etcd=both, networkPolicy__enabled=True)
+    release.rolled()
 
-        def serves(ordinal: int = ordinal, before: str = before) -> bool:
-            return release.uids().get(pod(ordinal), before) != before and pod(ordinal) in release.ready()
-
-        eventually(serves, 180, f"{pod(ordinal)} serves as eco's", explain=release.picture, pause=1.0)
-        etcdctl(release, ordinal, "put", f"since/{ordinal}", "1")
-
+    eventually(lambda: speaks_tls(release), 180, "the members speak TLS", explain=release.picture, pause=2.0)
     release.healthy(3)
-    (charter,) = release.charters()
-    assert int(charter["cluster_id"], 16) == told["Status"]["header"]["cluster_id"]
-    assert etcdctl(release, 1, "get", "before", "--print-value-only").strip() == "1"
-    assert len(etcdctl(release, 2, "get", "since/", "--prefix", "--keys-only").split()) == 3
+    witness.flowing()
+    log.info("TLS turned on: %.1f s without an acknowledged write", witness.gap(since))
+    assert witness.judge(lineages(release.charters())) == ()
+    release.helm("test", NAME, "--timeout", "3m")

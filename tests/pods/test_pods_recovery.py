@@ -90,6 +90,7 @@ def test_a_person_takes_everything_back_to_an_earlier_snapshot(release: Release)
     order = ("eco", "recover", *lost, "--from", saved["snapshot"]["key"], "--accept-data-loss", "--yes")
     release.kubectl("exec", pod(0), "-c", "eco", "--", *order, timeout=600)
     release.healthy(1)
+    assert release.pods()[pod(0)]["status"]["containerStatuses"][0]["restartCount"] == 0, "who waits is not killed"
     release.scale(3)
     release.healthy(3)
 

@@ -14,6 +14,8 @@ from tests.e2e.patience import eventually
 from tests.pods.cluster import FULL, IMAGE, CommandError, names
 
 if TYPE_CHECKING:
+    from collections.abc import Sequence
+
     from tests.pods.cluster import Release
 
 POD = "witness"
@@ -30,7 +32,9 @@ LARGEST = 5
 class Witness:
     """A running load and its book. Times are seconds since the start of the machine where it runs."""
 
-    def __init__(self, release: Release, *, secure: bool = True) -> None:
+    def __init__(self, release: Release, *, secure: bool = True, also: Sequence[str] = ()) -> None:
+        """`also` are further hosts to ask, beside the chart's members."""
+        self._also = also
         self._release = release
         self._secure = secure
         self._read = 0
@@ -48,6 +52,7 @@ class Witness:
 
     def _pod(self) -> dict[str, object]:
         members = [f"{name}.{FULL}-members.{self._release.namespace}.svc:{CLIENT_PORT}" for name in names(LARGEST)]
+        members += [f"{host}:{CLIENT_PORT}" for host in self._also]
         load = f"python -m tests.e2e.load /witness/load/endpoints.json /witness/load/log.jsonl {PREFIX} {RATE}"
         script = f"mkdir -p /witness/load && echo '{json.dumps(members)}' >/witness/load/endpoints.json && exec {load}"
         code = [{"key": Path(path).name, "path": path} for path in CODE]
