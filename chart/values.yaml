@@ -98,7 +98,8 @@ resources:
 # Without a podAntiAffinity of yours, members avoid each other's nodes and zones, as far as there are others, so that a node that is lost
 # costs one member.
 affinity: {}
-topologySpreadConstraints: []
+# Evenly over the zones, where there are more members than zones; the members' labelSelector is filled in.
+topologySpreadConstraints: [{topologyKey: topology.kubernetes.io/zone, maxSkew: 1, whenUnsatisfiable: ScheduleAnyway}]
 nodeSelector: {}
 tolerations: []
 priorityClassName: ""

@@ -228,3 +228,9 @@ def test_the_pod_meets_the_restricted_pod_security_standard() -> None:
 def test_what_is_misspelt_or_wrong_is_refused(name: str, value: object) -> None:
     with pytest.raises(ValueError, match=name.rpartition("__")[2]):
         rendered(**{name: value})
+
+
+def test_members_are_spread_over_zones_and_scheduled_without_any() -> None:
+    (spread,) = pod()["topologySpreadConstraints"]
+    assert (spread["topologyKey"], spread["whenUnsatisfiable"]) == ("topology.kubernetes.io/zone", "ScheduleAnyway")
+    assert spread["labelSelector"] == one("StatefulSet", rendered())["spec"]["selector"]

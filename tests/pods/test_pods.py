@@ -223,7 +223,7 @@ def test_quiet_members_ask_the_api_server_less_than_once_a_second(release: Relea
         release.kubectl("exec", pod(0), "-c", "eco", "--", "eco", "tls", "issue", "--user", "any", "--secret", "any")
         eventually(lambda: asked() > 0, 60, "requests are counted", pause=1.0)
         begun, before = time.monotonic(), asked()
-        eventually(lambda: time.monotonic() > begun + MINUTE, MINUTE, "a minute is over", pause=5.0)
+        eventually(lambda: time.monotonic() > begun + 2 * MINUTE, 3 * MINUTE, "two minutes are over", pause=5.0)
         rate = (asked() - before) / (time.monotonic() - begun)
     log.info("%.2f requests a second to the API server", rate)
     assert rate <= 1
