@@ -241,6 +241,7 @@ class Stage:
         machine.lose_power()
         machine.supervised = False
         del self.machines[name]
+        self.struck = self.loop.time()  # nobody can know it at once
         if gone:
             self.provider.gone.add(name)
         if kept:

@@ -17,6 +17,7 @@ from eco.sim.script import of_plan
 from eco.sim.script_reader import read
 from eco.sim.stage import Stage, healthy
 from eco.sim.trace import Violation
+from tests.sim.stories import WELL, followers, leader, serving, told
 
 if TYPE_CHECKING:
     from eco.sim.machine import Machine
@@ -102,3 +103,24 @@ def test_the_judge_convicts_a_recovery_beside_a_majority_that_may_come_back() ->
 
     with stage.playing(), pytest.raises(Violation, match=r"I4: generation 2 is founded, .* may serve on"):
         stage.play(story())
+
+
+def test_nobody_is_blamed_for_a_loss_of_the_very_moment() -> None:
+    """A leaving voter is terminated between the last look before a promotion and the promotion."""
+
+    async def story(stage: Stage) -> None:
+        await stage.for_seconds(60)
+        cluster, leads = serving(stage), leader(stage)
+        stage.provider.desired = 4
+        stage.add("d").start_agent()
+        await stage.until(healthy("abcd"), WELL, "a roster names all four")
+        await stage.for_seconds(60)
+
+        stage.take_away(followers(stage)[0].name, gone=True)
+
+        stage.judge.promotes(leads, cluster, cluster.leader)
+        stage.struck -= 60
+        with pytest.raises(Violation, match="are lost"):
+            stage.judge.promotes(leads, cluster, cluster.leader)
+
+    told("abc", story)
