@@ -72,12 +72,13 @@ def _with_final(step: Step, view: View, policy: Policy) -> Step:
 
 def _is_last(view: View) -> bool:
     """Whether nothing can be acknowledged once I have stopped, and no other agent is there to save what was. Without a
-    quorum every one of the last does: none can tell who of them has the most."""
+    quorum every one of the last does: none can tell who of them has the most. So does who hears no agent: all may be
+    stopping."""
     everyone = {v.member_id for voters in view.voter_sets for v in voters}
     if not _holds(view) or (everyone and view.my_id not in everyone):
         return False
     heirs = [name for name in _others_running(view) if name in view.reports]
-    return not view.quorum_seen or not (heirs or affordable(view, view.o.me))
+    return not view.quorum_seen or not (heirs or (view.reports and affordable(view, view.o.me)))
 
 
 def dismissed(view: View) -> bool:

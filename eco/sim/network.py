@@ -16,6 +16,8 @@ class Network:
     parts: dict[str, int] = field(default_factory=dict)
     delay: tuple[float, float] = FAST
     """Seconds that a message takes, from and to."""
+    etcd_alone: bool = False
+    """No agent reaches another, while their etcds do."""
 
     def passes(self, source: str, target: str) -> bool:
         """Whether a message gets from one to the other."""
@@ -42,4 +44,5 @@ class Network:
         """All is well."""
         self.cut.clear()
         self.parts.clear()
+        self.etcd_alone = False
         self.hasten()

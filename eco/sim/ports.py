@@ -147,7 +147,7 @@ class StagePeers(Port):
         """As `Peers.ask`."""
         there = await self._go(instance.address, ONE_ANSWER)
         agent = there.agent
-        if agent is None:
+        if agent is None or self._stage.network.etcd_alone:
             raise Unavailable(f"nobody listens at {instance.address}")
         if agent.life.halted:
             await self._silence(ONE_ANSWER)

@@ -155,6 +155,20 @@ def test_the_last_etcd_has_crashed_when_its_agent_is_told_to_stop(names: str) ->
     told(names, story)
 
 
+@pytest.mark.parametrize("names", ["abc", "abcde"])
+def test_agents_that_stop_without_hearing_each_other_leave_the_final_snapshot_to_nobody(names: str) -> None:
+    async def story(stage: Stage) -> None:
+        await stage.for_seconds(100)
+        stage.network.etcd_alone = True
+        for machine in stage.machines.values():
+            machine.stop_agent()
+        await stage.until(lambda _: not any(m.process for m in stage.machines.values()), 60, "no etcd runs")
+        stage.network.heal()
+        await all_end_and_lose_their_disks(stage)
+
+    told(names, story)
+
+
 def test_an_etcd_whose_agent_is_dead_saves_nothing() -> None:
     """So that the others do, although it runs on."""
 
