@@ -58,8 +58,11 @@ serviceAccount:
   annotations: {}
 
 podDisruptionBudget:
-  # One member at a time may be drained, whatever their number.
+  # Drains leave a quorum: they take one of three members at a time, two of five. A replicaCount of 1 or 2 can spare nobody, and gives
+  # one up all the same, so that its nodes can be drained at all.
   enabled: true
+  # One member at a time, whatever their number: five then bear a fault in the middle of a drain.
+  oneAtATime: false
 
 networkPolicy:
   # Members reach each other, clients etcd's client port, monitoring the metrics. Everything else stays out.
@@ -77,6 +80,13 @@ podMonitor:
   enabled: false
   # The Secret with Prometheus' certificate, where the cluster speaks TLS: tls.crt, tls.key and ca.crt. One is made with
   #   kubectl exec etcd-eco-0 -- eco tls issue --user prometheus --days 365 --secret prometheus-etcd | kubectl apply -f -
+  tlsSecret: ""
+  interval: 30s
+  labels: {}
+
+serviceMonitor:
+  # The same by the members' Service, for a Prometheus that looks for no PodMonitors.
+  enabled: false
   tlsSecret: ""
   interval: 30s
   labels: {}

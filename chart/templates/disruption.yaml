@@ -5,8 +5,12 @@ metadata:
   name: {{ include "eco.fullname" . }}
   labels: {{- include "eco.labels" . | nindent 4 }}
 spec:
-  # Not all that a majority can spare, which would be two of five: the next fault should not cost the quorum.
+  {{- if or .Values.podDisruptionBudget.oneAtATime (lt (int .Values.replicaCount) 3) }}
   maxUnavailable: 1
+  {{- else }}
+  # Rounded up, this is the quorum of whatever size the StatefulSet has, also after `kubectl scale`.
+  minAvailable: 51%
+  {{- end }}
   selector:
     matchLabels: {{- include "eco.selector" . | nindent 6 }}
 {{- end }}

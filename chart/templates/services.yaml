@@ -12,6 +12,7 @@ spec:
     - {name: status, port: 2378}
     - {name: client, port: 2379}
     - {name: peer, port: 2380}
+    - {name: metrics, port: 2381}
 ---
 # For clients: the members that serve.
 apiVersion: v1

@@ -48,6 +48,31 @@ PATHS = {
 }
 
 
+def program() -> str:
+    found = os.environ.get("KUBE_APISERVER") or shutil.which("kube-apiserver")
+    return found or pytest.fail("there is no kube-apiserver in PATH, and KUBE_APISERVER names none: docs/testing.md")
+
+
+def flags(place: Path, port: int, store: str) -> list[str]:
+    """For an API server that finds `accounts.key` and `tokens.csv` in this directory."""
+    key = place / "accounts.key"
+    return [
+        f"--etcd-servers={store}",
+        f"--secure-port={port}",
+        "--bind-address=127.0.0.1",
+        "--advertise-address=127.0.0.1",
+        "--endpoint-reconciler-type=none",
+        f"--cert-dir={place / 'certificates'}",
+        "--service-cluster-ip-range=10.0.0.0/24",
+        "--service-account-issuer=https://kubernetes.default.svc",
+        f"--service-account-signing-key-file={key}",
+        f"--service-account-key-file={key}",
+        f"--token-auth-file={place / 'tokens.csv'}",
+        "--authorization-mode=RBAC",
+        "--disable-admission-plugins=ServiceAccount",
+    ]
+
+
 @dataclass
 class ControlPlane:
     """The API server, and what a person with every right does to it."""
@@ -68,27 +93,9 @@ class ControlPlane:
 
     def start(self) -> None:
         """Begin to serve, and wait until it does."""
-        program = os.environ.get("KUBE_APISERVER") or shutil.which("kube-apiserver")
-        if program is None:
-            pytest.fail("there is no kube-apiserver in PATH, and KUBE_APISERVER names none: docs/testing.md")
-        key = self.place / "accounts.key"
-        words = [
-            f"--etcd-servers={self.store}",
-            f"--secure-port={self.port}",
-            "--bind-address=127.0.0.1",
-            "--advertise-address=127.0.0.1",
-            "--endpoint-reconciler-type=none",
-            f"--cert-dir={self.authority.parent}",
-            "--service-cluster-ip-range=10.0.0.0/24",
-            "--service-account-issuer=https://kubernetes.default.svc",
-            f"--service-account-signing-key-file={key}",
-            f"--service-account-key-file={key}",
-            f"--token-auth-file={self.place / 'tokens.csv'}",
-            "--authorization-mode=RBAC",
-            "--disable-admission-plugins=ServiceAccount",
-        ]
+        words = flags(self.place, self.port, self.store)
         with (self.place / "apiserver.log").open("ab") as log:
-            self.process = subprocess.Popen([program, *words], stdout=log, stderr=log)
+            self.process = subprocess.Popen([program(), *words], stdout=log, stderr=log)
         until = time.monotonic() + PATIENCE
         while not self._ready():
             if self.process.poll() is not None or time.monotonic() > until:

@@ -194,6 +194,32 @@ def test_metrics_are_asked_for_with_a_certificate_where_one_is_needed() -> None:
     assert {each["scheme"] for each in clear["podMetricsEndpoints"]} == {"http"}
 
 
+def test_a_service_monitor_finds_each_member_once() -> None:
+    documents = rendered(serviceMonitor={"enabled": True, "tlsSecret": "prometheus"})
+    spec = one("ServiceMonitor", documents)["spec"]
+
+    found = [
+        (each["metadata"]["name"], port["name"])
+        for each in documents
+        if each["kind"] == "Service" and spec["selector"]["matchLabels"].items() <= each["metadata"]["labels"].items()
+        for port in each["spec"]["ports"]
+        if port["name"] in {endpoint["port"] for endpoint in spec["endpoints"]}
+    ]
+
+    assert found == [("eco-members", "status"), ("eco-members", "metrics")]
+    with pytest.raises(ValueError, match="counted twice"):
+        rendered(serviceMonitor__enabled=True, podMonitor__enabled=True)
+
+
+@pytest.mark.parametrize(
+    ("size", "careful", "budget"),
+    [(1, False, {"maxUnavailable": 1}), (3, False, {"minAvailable": "51%"}), (5, True, {"maxUnavailable": 1})],
+)
+def test_a_drain_leaves_a_quorum_where_it_can(size: int, *, careful: bool, budget: dict[str, object]) -> None:
+    spec = one("PodDisruptionBudget", rendered(replicaCount=size, podDisruptionBudget__oneAtATime=careful))["spec"]
+    assert spec == {**budget, "selector": spec["selector"]}
+
+
 def test_alerts_and_dashboard_are_those_that_are_shipped() -> None:
     documents = rendered(rules__enabled=True, dashboard__enabled=True)
     shipped = Path("chart/monitoring")

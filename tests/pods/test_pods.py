@@ -12,6 +12,7 @@ import re
 import subprocess
 import time
 from collections import Counter
+from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -19,6 +20,7 @@ import pytest
 
 from tests.e2e.patience import eventually, throughout
 from tests.pods.cluster import FULL, NAME, CommandError, image_values, lineages, names, pod, run
+from tests.pods.tenant import Tenant
 from tests.pods.witness import Witness
 
 if TYPE_CHECKING:
@@ -42,14 +44,16 @@ def release(new_release: Callable[..., Release]) -> Release:
 def witness(release: Release) -> Witness:
     witness = Witness(release)
     witness.start()
+    Tenant(release).start()
     return witness
 
 
 def kept(release: Release, witness: Witness, since: float, what: str) -> None:
-    """Everything acknowledged is there, and writes go on."""
+    """Everything acknowledged is there, and writes go on: those of the load, and those of an API server."""
     log.info("%s: %.1f s without an acknowledged write", what, witness.gap(since))
     witness.flowing()
     assert witness.judge(lineages(release.charters())) == ()
+    assert Tenant(release).missing() == {}
 
 
 def answers(release: Release) -> bool:
@@ -57,6 +61,10 @@ def answers(release: Release) -> bool:
         return bool(release.uids())
     except CommandError:
         return False
+
+
+def spares(release: Release, pods: int) -> bool:
+    return bool(release.get("poddisruptionbudget", FULL)["status"]["disruptionsAllowed"] == pods)
 
 
 def generation(release: Release) -> int:
@@ -139,6 +147,9 @@ def test_the_cluster_follows_the_size_of_the_statefulset(release: Release, witne
     for size in (5, 3, 1, 3):
         release.scale(size)
         release.healthy(size)
+        eventually(
+            partial(spares, release, (size - 1) // 2), 30, "a drain may take what the quorum can spare", pause=1.0
+        )
     kept(release, witness, since, "3, 5, 3, 1 and 3 members")
     assert release.uids()[pod(0)] == before[pod(0)]
 
@@ -253,5 +264,6 @@ def test_what_is_uninstalled_keeps_its_data_for_the_next_installation(release: R
     release.healthy(3)
     witness.flowing()
     assert witness.judge(lineages(release.charters())) == ()
+    assert Tenant(release).missing() == {}
     assert release.charters() == charters
     assert release.ready() == names(3)

@@ -6,12 +6,14 @@ import json
 import logging
 import os
 import shlex
+from http import HTTPStatus
 from typing import TYPE_CHECKING
 
 import pytest
 
 from tests.e2e.patience import eventually
 from tests.pods.cluster import CommandError, Release, lineages, pod
+from tests.pods.tenant import Tenant
 from tests.pods.witness import Witness
 
 if TYPE_CHECKING:
@@ -34,7 +36,7 @@ def release(namespace: str, new_release: Callable[..., Release]) -> Release:
     return new_release(
         config__snapshot__provider="file",
         config__snapshot__dir=STORE,
-        config__snapshot__interval="10s",
+        config__snapshot__interval="1h",
         extraVolumes=[{"name": "backups", "persistentVolumeClaim": {"claimName": "backups"}}],
         extraVolumeMounts=[{"name": "backups", "mountPath": STORE}],
     )
@@ -43,8 +45,11 @@ def release(namespace: str, new_release: Callable[..., Release]) -> Release:
 def test_when_all_claims_are_lost_the_cluster_comes_back_from_its_last_snapshot(release: Release) -> None:
     witness = Witness(release)
     witness.start()
-    since = witness.flowing()
-    before = release.uids()
+    tenant = Tenant(release)
+    tenant.start()
+    release.kubectl("exec", pod(0), "-c", "eco", "--", "eco", "snapshot", "save")
+    assert tenant.missing() == {}, "it remembers objects that no snapshot holds"
+    since, before, seen = witness.flowing(), release.uids(), tenant.taken()
 
     release.lose(0, 1, 2)
 
@@ -56,6 +61,11 @@ def test_when_all_claims_are_lost_the_cluster_comes_back_from_its_last_snapshot(
     log.info("all lost: %.1f s without an acknowledged write, %d writes lost", witness.gap(since), len(missing))
     assert (len(charters), charters[-1]["origin"]) == (2, "a snapshot")
     assert len(missing) < len(witness.book.puts)
+    lost = {name for name, at in seen.items() if at > charters[-1]["loss"]["revision"]}
+    assert lost
+    assert set(tenant.missing()) & set(seen) == lost
+    told = tenant.ask(f"watch=1&resourceVersion={max(seen.values())}")
+    assert told["object"]["code"] == HTTPStatus.GONE, "who followed the changes has to begin anew"
 
 
 def etcdctl(release: Release, *words: str) -> str:

@@ -24,7 +24,7 @@ RATE = 40
 """Writes a second: the whole of Kubernetes shares the cores."""
 FLOWING = 10
 """Acknowledged writes after which a fault means something."""
-CODE = ("tests/e2e/load.py", "tests/e2e/gateway.py", "tests/pods/audit.py")
+CODE = ("tests/e2e/load.py", "tests/e2e/gateway.py", "tests/pods/audit.py", "tests/pods/objects.py")
 LARGEST = 5
 """Members that there ever are; all are asked all the time."""
 
