@@ -331,10 +331,12 @@ class Loop:
     def ask_to_defragment(self) -> str:
         """`eco defragment`: rewrite my database in its turn, however little is free in it.
 
-        Raises `Refused` while paused: it would be done long after, and surprise whoever resumes.
+        Raises `Refused` while paused, or without quorum: it would be done long after, as a surprise.
         """
         if self.intent.paused:
             raise Refused("this node is paused, and its etcd left alone: ask again after `eco resume`")
+        if self._seen is None or not view_of(self._seen).serving:
+            raise Refused("this node does not serve: `eco status` says why; ask again when it does")
         self.world.care.note(asked=True, not_before=0.0)
         self.wake()
         return "etcd is stopped in its turn, and its database rewritten without the room that is free in it"

@@ -28,7 +28,7 @@ from eco.agent.loop import HURRY, Loop
 from eco.agent.notices import Notices
 from eco.agent.sealing import Sealing
 from eco.agent.telling import Telling
-from eco.agent.upkeep import Chores
+from eco.agent.upkeep import Chores, LocalGauges
 from eco.config.loading import access
 from eco.core.decision import Situation
 from eco.core.instants import instant
@@ -126,7 +126,7 @@ class Agent:
             changed=self._loop.has_news,
             wake=self._loop.wake,
         )
-        self._upkeep = Chores(self._world, config, self._loop.has_news)
+        self._upkeep = Chores(self._world, config.maintenance, LocalGauges(self._world, config), self._loop.has_news)
         self._certificates = Certificates(self._world.credentials, brought(config.etcd), self._address)
         self._notices = Notices(
             config.notify.webhook_file,

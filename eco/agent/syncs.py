@@ -14,7 +14,7 @@ from eco.errors import Corrupt, Unavailable
 from eco.status.client import get
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
+    from collections.abc import Awaitable, Callable
     from ssl import SSLContext
 
     from eco.agent.care import Care
@@ -28,15 +28,12 @@ KEPT = 3
 _LINE = re.compile(rb"^etcd_disk_wal_fsync_duration_seconds_(sum|count) (\S+)$", re.MULTILINE)
 
 
-async def watch_syncs(
-    care: Care, where: Callable[[], tuple[str, int] | None], tls: Callable[[], SSLContext | None]
-) -> None:
-    """Ask for ever. `where` tells on which host and port my etcd shows its metrics, None while it does not run."""
+async def watch_syncs(care: Care, ask: Callable[[], Awaitable[tuple[float, float] | None]]) -> None:
+    """Ask for ever."""
     past: list[tuple[float, float]] = []
     while True:
         await asyncio.sleep(PACE)
-        at = where()
-        told = await asked(*at, tls) if at is not None else None
+        told = await ask()
         past = [*past, told][-KEPT:] if told is not None else []
         care.note(sync=mean(past))
 

@@ -2,14 +2,13 @@
 
 from __future__ import annotations
 
-from functools import partial
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Protocol
 from urllib.parse import urlsplit
 
 from eco.agent.alarms import Alarms
 from eco.agent.comparing import Comparing
 from eco.agent.stirring import Stirring
-from eco.agent.syncs import watch_syncs
+from eco.agent.syncs import asked, watch_syncs
 from eco.config.amounts import DAY
 from eco.core.instants import instant
 from eco.core.model import MEMBER, Running
@@ -18,33 +17,42 @@ from eco.tls import contexts
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Coroutine
-    from pathlib import Path
     from ssl import SSLContext
     from typing import Any
 
     from eco.agent.backup import Backups
     from eco.agent.world import World
     from eco.config import Config
-    from eco.core.model import Observation
+    from eco.config.model import MaintenanceConfig
+    from eco.core.model import Instance, Observation
+
+
+class Gauges(Protocol):
+    """What my etcd's API does not tell of it."""
+
+    def filling(self) -> str:
+        """What fills its database, as a clause; "" where that is not known. It may block."""
+
+    async def syncs(self, instance: Instance) -> tuple[float, float] | None:
+        """The seconds that all syncs of its log have taken, and their number; None where it does not say."""
 
 
 class Chores:
     """Whatever they find is in the next look; `changed` lets the loop look at once."""
 
-    def __init__(self, world: World, config: Config, changed: Callable[[], None]) -> None:
-        database = config.etcd.data_dir / MEMBER / "snap" / "db"
+    def __init__(self, world: World, config: MaintenanceConfig, gauges: Gauges, changed: Callable[[], None]) -> None:
         self._world = world
-        self._window = config.maintenance.window
-        self._config = config
-        self._alarms = Alarms(world.api, world.now, changed, partial(_filling, database))
-        self._comparing = Comparing(world.api, world.care, config.maintenance.compare_interval, world.now, changed)
+        self._window = config.window
+        self._gauges = gauges
+        self._alarms = Alarms(world.api, world.now, changed, gauges.filling)
+        self._comparing = Comparing(world.api, world.care, config.compare_interval, world.now, changed)
         self._stirring = Stirring(world.api)
         self._last: Observation | None = None
         self._full = False
 
     def run(self) -> tuple[Coroutine[Any, Any, None], ...]:
         """All of them, each for ever."""
-        syncs = watch_syncs(self._world.care, self._metrics, self._tls)
+        syncs = watch_syncs(self._world.care, self._syncs)
         return self._alarms.run(), self._comparing.run(), self._stirring.run(), syncs
 
     def seen(self, o: Observation, backups: Backups) -> None:
@@ -64,14 +72,30 @@ class Chores:
         """What a person should know."""
         return self._alarms.told()
 
-    def _metrics(self) -> tuple[str, int] | None:
-        """Where my etcd shows its metrics, while it runs."""
+    async def _syncs(self) -> tuple[float, float] | None:
         o = self._last
         if o is None or o.instance is None or not isinstance(o.process, Running):
             return None
-        url = urlsplit(self._world.client_url(o.instance))
-        port = self._config.etcd.metrics_port or o.instance.client_port
-        return (url.hostname, port) if url.hostname else None
+        return await self._gauges.syncs(o.instance)
+
+
+class LocalGauges:
+    """`Gauges`, from the database's file and etcd's metrics."""
+
+    def __init__(self, world: World, config: Config) -> None:
+        self._world = world
+        self._config = config
+
+    def filling(self) -> str:
+        """As `Gauges.filling`."""
+        from eco.etcd.filling import filling  # noqa: PLC0415 - only a database that is nearly full needs it
+
+        return filling(self._config.etcd.data_dir / MEMBER / "snap" / "db")
+
+    async def syncs(self, instance: Instance) -> tuple[float, float] | None:
+        """As `Gauges.syncs`."""
+        host = urlsplit(self._world.client_url(instance)).hostname
+        return await asked(host, self._config.etcd.metrics_port or instance.client_port, self._tls) if host else None
 
     def _tls(self) -> SSLContext | None:
         security, own = self._config.etcd.client_transport_security, self._world.credentials
@@ -87,9 +111,3 @@ def is_open(window: tuple[int, int] | None, now: float) -> bool:
         return True
     (begin, end), minute = window, now % DAY // 60
     return begin <= minute < end if begin < end else minute >= begin or minute < end
-
-
-def _filling(database: Path) -> str:
-    from eco.etcd.filling import filling  # noqa: PLC0415 - only a database that is nearly full needs it
-
-    return filling(database)

@@ -10,15 +10,15 @@ from contextlib import suppress
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from eco.agent.alarms import Alarms
 from eco.agent.backup import Backups
 from eco.agent.care import Care
-from eco.agent.comparing import Comparing
 from eco.agent.journal import Journal, gist
 from eco.agent.loop import Loop
 from eco.agent.restoring import Restoring
 from eco.agent.running import TRY_AGAIN, waits
+from eco.agent.upkeep import Chores
 from eco.agent.world import World
+from eco.config.model import MaintenanceConfig
 from eco.core.model import Intent, Setup
 from eco.core.retention import Retention
 from eco.core.schedule import Schedule
@@ -30,7 +30,7 @@ from eco.etcd.install import Binaries
 from eco.registry import Registry
 from eco.sim.clock import Life
 from eco.sim.disk import Directory
-from eco.sim.ports import Child, StageArchive, StageEtcd, StagePeers, StageProvider, StageTools
+from eco.sim.ports import Child, StageArchive, StageEtcd, StageGauges, StagePeers, StageProvider, StageTools
 from eco.sim.store import StageStore
 from eco.status.page import compose
 
@@ -51,8 +51,7 @@ REWRITING = (1.0, 100.0)
 """Seconds that a database takes to be rewritten."""
 FIRST_PAUSE, LONGEST_PAUSE = 0.5, 30.0
 STOPPED = 0
-COMPARED = 900.0
-"""Seconds between two comparisons of the members' data."""
+MAINTENANCE = MaintenanceConfig(compare_interval=900.0)
 
 
 class Record(Journal):
@@ -80,6 +79,7 @@ class Agent:
         self.seen: Observation | None = None
         """What the decision rests on."""
         self.rewriting = False
+        self.looks = 0
         self._told = ""
         self._binaries = Binaries(Path("/usr/bin/etcd"), None, None, machine.etcd)
         self._setup = Setup(str(machine.etcd), machine.flags)
@@ -99,14 +99,13 @@ class Agent:
         self.backups = Backups(
             self.world, Schedule(interval=stage.snapshots_every), Retention(), self.loop.has_news, self.loop.wake
         )
-        self.comparing = Comparing(self.world.api, self.world.care, COMPARED, self.world.now, self.loop.has_news)
-        self.alarms = Alarms(self.world.api, self.world.now, self.loop.has_news)
+        self.upkeep = Chores(self.world, MAINTENANCE, StageGauges(stage, machine), self.loop.has_news)
         self.started_at = self.world.now()
         self.task: asyncio.Task[int] | None = None
 
     def _assembled(self) -> World:
         stage, machine = self.stage, self.machine
-        archive = StageArchive(stage, machine)
+        archive = StageArchive(machine, CLUSTER)
         tools = StageTools(stage, machine)
         return World(
             me=machine.name,
@@ -140,6 +139,8 @@ class Agent:
         try:
             await asyncio.sleep(self.stage.rng.uniform(*REWRITING))
             self.machine.alive()
+            if (files := self.machine.volume.files) is not None:
+                files.grown = min(files.grown, self.stage.clusters[files.cluster].history)
         finally:
             self.rewriting = False
 
@@ -182,7 +183,7 @@ class Agent:
         self.loop.looker.remembered(self.machine.volume.known)
         self.loop.listed = await self._myself()
         async with asyncio.TaskGroup() as tasks:
-            beside = [tasks.create_task(chore.run()) for chore in (self.backups, self.alarms, self.comparing)]
+            beside = [tasks.create_task(chore) for chore in (self.backups.run(), *self.upkeep.run())]
             await self.loop.run()
             for task in beside:
                 task.cancel()
@@ -227,9 +228,8 @@ class Agent:
     def _show(self, o: Observation, decision: Decision, seconds: float) -> None:
         view = view_of(o)
         self.backups.seen(o, wanted=decision.memory.unsaved)
-        self.world.care.note(window=True, saves=self.backups.schedule.on, saved=self.backups.saved())
-        self.alarms.seen(o)
-        self.comparing.seen(o)
+        self.upkeep.seen(o, self.backups)
+        self.looks += 1
         self.page = compose(
             o,
             decision,
@@ -241,7 +241,7 @@ class Agent:
             loop_seconds=seconds,
             eco="stage",
             backup=self.backups.shown(),
-            alarms=(*self.backups.alarms(), *self.alarms.told(), *self.loop.told()),
+            alarms=(*self.backups.alarms(), *self.upkeep.told(), *self.loop.told()),
             recent=self.journal.recent,
         )
         self.seen, self.decision = o, decision

@@ -214,6 +214,11 @@ class Chaos:
             self.stage.network.cut -= cut
         self.disturb_all("the network is joined again")
 
+    def part_agents(self, *, parted: bool) -> None:
+        """A firewall closes the status port, or opens it."""
+        self.stage.network.etcd_alone = parted
+        self.disturb_all(f"the status ports are {'closed' if parted else 'open'}")
+
     def newcomer(self) -> None:
         """A new machine, unless the group has as many as it should."""
         staying = [machine for machine in self.stage.machines.values() if machine.presence is Presence.PRESENT]

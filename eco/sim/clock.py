@@ -185,9 +185,8 @@ class StageLoop(base_events.BaseEventLoop):
     def run_in_executor(  # type: ignore[override]  # asyncio returns a future, and types it as awaitable
         self, executor: Executor | None, func: Callable[..., T], *args: Any
     ) -> asyncio.Future[T]:
-        """Call it here, a little later."""
-        if executor is not None:
-            raise RuntimeError("the stage has no threads of anybody's own")
+        """Call it here, a little later, whoever's threads were meant."""
+        del executor
         future: asyncio.Future[T] = self.create_future()
 
         def work() -> None:

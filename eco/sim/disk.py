@@ -24,6 +24,8 @@ if TYPE_CHECKING:
 
 ROOM = 1 << 40
 """Bytes that are free on a disk that is well: enough for whatever is played."""
+SYNC = 0.002
+"""Seconds in which it keeps a write."""
 
 
 @dataclass(eq=False)
@@ -63,6 +65,7 @@ class Volume:
     """Its trouble is that it can only be read: it is full, or read-only."""
     room: int = ROOM
     """Bytes that are free."""
+    sync: float = SYNC
 
     def holds(self) -> set[str]:
         """The incarnations and the members whose data is here, or may yet be."""
@@ -77,7 +80,7 @@ class Volume:
 
     def mend(self) -> None:
         """It is well."""
-        self.trouble, self.unwritable, self.room = "", False, ROOM
+        self.trouble, self.unwritable, self.room, self.sync = "", False, ROOM, SYNC
 
 
 class Host(Protocol):

@@ -21,6 +21,7 @@ from msgspec.structs import replace
 
 from eco.core.model import Member
 from eco.core.quorum import majority
+from eco.core.view import DEFAULT_QUOTA
 from eco.errors import Refused
 
 if TYPE_CHECKING:
@@ -37,6 +38,8 @@ EVERY, APPLIES, WRITES = 0.8, 0.7, 0.6
 """How likely an entry reaches all that are connected at once, is applied at once, and comes at a turn."""
 SNAPSHOT_BYTES = 1 << 20
 """Bytes a second that arrive of such a snapshot."""
+KEYS = 1 << 20
+"""Bytes of a database without history."""
 
 
 @dataclass(frozen=True, eq=False, repr=False)
@@ -122,6 +125,8 @@ class Files:
     """The voters' peer URLs, as last applied."""
     arrives: float | None = None
     """When the leader's snapshot is here."""
+    grown: int = 0
+    """Bytes by which history has made its database grow: they stay until that is rewritten."""
 
 
 @dataclass(eq=False)
@@ -173,6 +178,10 @@ class Cluster:
     turning: bool = False
     """It has its turns."""
     led_since: float = 0.0
+    history: int = 0
+    """Bytes of old revisions."""
+    full: set[Id] = field(default_factory=set)
+    """Who has raised NOSPACE: nothing is written until all of that is taken back."""
 
     # ------------------------------------------------------------ who is who
 
@@ -234,6 +243,14 @@ class Cluster:
             return
         self._settle(lead, now)
 
+    def fill(self) -> None:
+        """Where it takes writes, they leave as much history as a database may hold."""
+        lead = self.leads()
+        if lead is not None and lead.files.log is not None and not self.full:
+            lead.files.log = lead.files.log.then(self.term, self.draw())
+            self._agree()
+            self.history = DEFAULT_QUOTA - KEYS
+
     def _depose(self, now: float) -> None:
         """A leader that has lost its quorum and does not know it yet appends what nobody acknowledges."""
         former = self.running.get(self.leader)
@@ -292,7 +309,7 @@ class Cluster:
         files = lead.files
         assert files.log is not None  # noqa: S101 - an elected one has a log
         self._publish(lead)
-        if self.rng.random() < WRITES:
+        if self.rng.random() < WRITES and not self.full:
             files.log = files.log.then(self.term, self.draw())
         every = self.rng.random() < EVERY
         followers = [self.running[i] for i in self.members if i != self.leader and self.linked(lead, i)]
@@ -345,6 +362,9 @@ class Cluster:
     def _apply(self, files: Files, *, at_once: bool) -> None:
         if at_once and files.log is not None and files.log.holds(self.committed):
             files.applied = self.committed
+            files.grown = max(files.grown, self.history)
+            if KEYS + files.grown >= DEFAULT_QUOTA and not self.full:
+                self.full.add(files.member)
             files.voters = {i: m.peer_urls for i, m in self.members.items() if not m.is_learner}
 
     # ------------------------------------------------------------ membership

@@ -12,6 +12,8 @@ from typing import TYPE_CHECKING, TypeAlias
 from eco.core.model import Exit, Presence
 from eco.etcd.install import Version
 from eco.sim.disk import Volume
+from eco.sim.strangers import pester
+from eco.snapshots.naming import manifest_key
 
 if TYPE_CHECKING:
     import random
@@ -108,6 +110,12 @@ def recover(chaos: Chaos, machine: Machine, dice: random.Random, lasts: float) -
     """`eco recover --lost`, for those of which nobody else can know it."""
     del machine, dice
     chaos.later(lasts, chaos.say_lost)
+
+
+def defragment(chaos: Chaos, machine: Machine, dice: random.Random, lasts: float) -> None:
+    """`eco defragment`."""
+    del chaos, dice, lasts
+    machine.defragment()
 
 
 def hold(chaos: Chaos, machine: Machine, dice: random.Random, lasts: float) -> None:
@@ -207,6 +215,33 @@ def full(chaos: Chaos, machine: Machine, dice: random.Random, lasts: float) -> N
         volume.trouble, volume.unwritable = "the disk is full: free some space; what was there is untouched", True
         machine.kill_etcd(Exit.DISK, "no space is left for the data directory")
     chaos.later(lasts, volume.mend)
+
+
+def fill(chaos: Chaos, machine: Machine, dice: random.Random, lasts: float) -> None:
+    """Write until history fills every database."""
+    del machine, dice, lasts
+    for cluster in chaos.stage.clusters.values():
+        cluster.fill()
+
+
+def alter(chaos: Chaos, machine: Machine, dice: random.Random, lasts: float) -> None:
+    """Change a value in the database, unnoticed by its etcd."""
+    del chaos, dice, lasts
+    if machine.volume.files is not None:
+        machine.volume.files.altered = True
+
+
+def garble(chaos: Chaos, machine: Machine, dice: random.Random, lasts: float) -> None:
+    """Flip a bit in every snapshot on its way from etcd."""
+    del dice
+    machine.garbles = True
+    chaos.later(lasts, partial(setattr, machine, "garbles", False))
+
+
+def slow_disk(chaos: Chaos, machine: Machine, dice: random.Random, lasts: float) -> None:
+    """Let every sync take long."""
+    machine.volume.sync = dice.choice((0.2, 1.0, 5.0))
+    chaos.later(lasts, machine.volume.mend)
 
 
 def late(chaos: Chaos, machine: Machine, dice: random.Random, lasts: float) -> None:
@@ -326,6 +361,20 @@ def slow_network(chaos: Chaos, machine: Machine, dice: random.Random, lasts: flo
     chaos.later(lasts, chaos.stage.network.hasten)
 
 
+def etcd_alone(chaos: Chaos, machine: Machine, dice: random.Random, lasts: float) -> None:
+    """Let no agent reach another, while their etcds do."""
+    del machine, dice
+    chaos.part_agents(parted=True)
+    chaos.later(lasts, partial(chaos.part_agents, parted=False))
+
+
+def stranger(chaos: Chaos, machine: Machine, dice: random.Random, lasts: float) -> None:
+    """Call the agent without any right, fifty times a second."""
+    del lasts
+    if machine.agent is not None:
+        chaos.stage.loop.create_task(pester(machine.agent, dice), context=machine.agent.life.context)
+
+
 def cut_store(chaos: Chaos, machine: Machine, dice: random.Random, lasts: float) -> None:
     """Keep the machine from the store."""
     store = chaos.stage.store
@@ -362,7 +411,8 @@ def corrupt_record(chaos: Chaos, machine: Machine, dice: random.Random, lasts: f
     """Let one object in the store read as nonsense."""
     del machine
     store = chaos.stage.store
-    key = dice.choice(sorted(store.objects)) if store.objects else ""
+    key = dice.choice([each for each in sorted(store.objects) if store.objects[each]] or [""])
+    chaos.stage.rotten |= {each for each in chaos.stage.judge.stored if key.endswith((each, manifest_key(each)))}
     store.corrupt.add(key)
     chaos.disturb_all(f"{key} reads as nonsense")
     chaos.later(lasts, lambda: store.corrupt.discard(key))
@@ -411,7 +461,7 @@ def rot(chaos: Chaos, machine: Machine, dice: random.Random, lasts: float) -> No
     del machine, lasts
     keys = sorted(chaos.stage.snapshots)
     if keys:
-        chaos.stage.rotten.add(dice.choice(keys))
+        chaos.stage.rot(dice.choice(keys))
 
 
 def ruin(chaos: Chaos, machine: Machine, dice: random.Random, lasts: float) -> None:
@@ -434,6 +484,7 @@ FAULTS: dict[str, Strike] = {
         *(replace, vanish, grow, shrink, split, one_way, flap, swizzle, slow_network),
         *(cut_store, store_down, slow_store, shaky_store, corrupt_record),
         *(provider_down, provider_late, provider_throttles, provider_empty, unlist, rot, ruin),
+        *(defragment, fill, alter, garble, slow_disk, etcd_alone, stranger),
     )
 }
 """Every fault by its name."""

@@ -1,4 +1,4 @@
-"""The judge: rules I1 to I11 of docs/design.md, section 7, held against all that is true on the stage.
+"""The judge: rules I1 to I12 of docs/design.md, section 7, held against all that is true on the stage.
 
 It sees every disk, every process and every record at once, and it never looks at how a decision was made. What breaks
 a rule is a `Violation` with the trace's tail.
@@ -6,16 +6,23 @@ a rule is a `Violation` with the trace's tail.
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, NoReturn
+from hashlib import sha256
+from typing import TYPE_CHECKING, NamedTuple, NoReturn
 
 from eco.core.model import MEMBER, Charter, Origin, Roster, Verdict
 from eco.core.quorum import majority
 from eco.formats import parse
 from eco.sim.clock import LIFE
+from eco.sim.database import unpacked
 from eco.sim.trace import Violation
+from eco.snapshots import naming
 
 if TYPE_CHECKING:
+    from collections.abc import Iterable
+    from pathlib import Path
+
     from eco.core.decision import Decision
+    from eco.core.model import Snapshot
     from eco.sim.disk import Volume
     from eco.sim.etcd import Cluster, Entry, Files
     from eco.sim.machine import Machine
@@ -23,6 +30,9 @@ if TYPE_CHECKING:
 
 STEADY = 15.0
 """Seconds for which nothing was done to a machine, after which its founder could know what it says."""
+BUSIEST = 11.0
+"""Looks a second, at most, while a stranger calls: those of a plight, and those that anybody may ask for."""
+HASH = sha256().digest_size
 JOURNALED = {
     "aside": ("SetAside",),
     "aside.member": ("SetAside",),
@@ -37,6 +47,14 @@ JOURNALED = {
 
 Reach = list[tuple[str, "Entry"]]
 """Logs on the disks of machines, by their names."""
+
+
+class Stored(NamedTuple):
+    """A snapshot by its manifest, the log that it truly holds, and since when it counts."""
+
+    snapshot: Snapshot
+    log: Entry
+    at: float
 
 
 class Judge:
@@ -56,6 +74,8 @@ class Judge:
         self.charters: dict[int, Charter] = {}
         self.rosters: dict[int, list[Roster]] = {}
         self.acknowledged = 0
+        self.stored: dict[str, Stored] = {}
+        self._uploaded: dict[str, bytes] = {}
 
     def violated(self, what: str) -> NoReturn:
         """Convict. What an agent makes of it, in whose callback this may be, is nobody's concern any more."""
@@ -217,6 +237,10 @@ class Judge:
         elif where.startswith("rosters/") and not where.endswith(".confirmed.json"):
             roster = parse(Roster, data, where)
             self.rosters.setdefault(roster.generation, []).append(roster)
+        elif naming.is_data(where):
+            self._uploaded[where] = data
+        elif naming.is_manifest(where):
+            self._described(who, parse(naming.Manifest, data, where).snapshot())
 
     def volume_of(self, name: str) -> str:
         """The volume that the newest record of this machine names, "" when there is none."""
@@ -279,7 +303,7 @@ class Judge:
         held = [(name, len(missing & log.writes())) for name, log in self._reach(founder) if missing & log.writes()]
         if held:
             self.violated(f"I1: {charter.number} is founded from {charter.source or 'nothing'}, and {held} is lost")
-        stored = [key for key in self._sound_snapshots() if missing & self._stage.archived[key].writes()]
+        stored = [key for key in self._sound_snapshots() if missing & self.stored[key].log.writes()]
         if stored:
             self.violated(
                 f"I2: {charter.number} is founded from {charter.source or 'nothing'}, and {stored} holds more"
@@ -290,7 +314,7 @@ class Judge:
     def _sound_snapshots(self) -> list[str]:
         """The snapshots that were there, and whole, for a while."""
         now = self._stage.loop.time()
-        there = [key for key, at in self._stage.stored.items() if now - at > STEADY and key in self._stage.snapshots]
+        there = [key for key in self._stage.snapshots if now - self.stored[key].at > STEADY]
         return [key for key in there if key not in self._stage.rotten]
 
     def _reach(self, founder: Machine) -> Reach:
@@ -300,6 +324,7 @@ class Judge:
             one
             for machine in self._stage.machines.values()
             if machine.answers and self._steady(machine) and network.both(founder.name, machine.name)
+            if machine is founder or not network.etcd_alone
             for one in self.logs(machine.name, machine.volume)
         ]
 
@@ -323,6 +348,40 @@ class Judge:
     def _sound(self, volume: Volume, cluster: Cluster, member: str) -> bool:
         every = (volume.files, *(aside.files for aside in volume.asides.values()))
         return any(f is not None and (f.cluster, f.member) == (cluster.id, member) and not f.rotten for f in every)
+
+    # ------------------------------------------------------------ I7: snapshots
+
+    def _described(self, who: str, snapshot: Snapshot) -> None:
+        """A manifest is written: its data came first, is what an etcd held, and is what it says."""
+        packed = self._uploaded.get(snapshot.key)
+        if packed is None:
+            self.violated(f"I7: {who} writes the manifest of {snapshot.key} before its data")
+        raw = unpacked(packed)
+        log = self._stage.entries.get(raw[:-HASH])
+        if log is None:
+            self.violated(f"I7: {who} stores as {snapshot.key} what no etcd has held")
+        said = (snapshot.term, snapshot.consistent_index, snapshot.revision, snapshot.raw_size, snapshot.raw_sha256)
+        if said != (*log.rank, log.revision, len(raw), sha256(raw).hexdigest()):
+            self.violated(f"I7: {snapshot.key} is not what its manifest says")
+        self._stage.trace.add(who, "effect", f"a snapshot of revision {log.revision} is stored")
+        self.stored[snapshot.key] = Stored(snapshot, log, self._stage.loop.time())
+
+    def restores(self, machine: Machine, database: Path) -> Entry:
+        """A cluster is to be made of this file; the log that is applied in it."""
+        log = self._stage.entries.get(database.read_bytes())
+        return log or self.violated(f"I7: {machine.name} restores what no etcd has held")
+
+    # ------------------------------------------------------------ I12: strangers
+
+    def shown(self, machine: Machine, answer: bytes, secrets: Iterable[str]) -> None:
+        """A stranger is answered."""
+        if told := [secret for secret in secrets if secret.encode() in answer]:
+            self.violated(f"I12: {machine.name} shows a stranger {told}")
+
+    def pestered(self, machine: Machine, looks: float) -> None:
+        """An agent has looked at the world so many times a second while a stranger called."""
+        if looks > BUSIEST:
+            self.violated(f"I12: a stranger has {machine.name} look {looks:.0f} times a second")
 
     # ------------------------------------------------------------ the end
 

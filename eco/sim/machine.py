@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import shutil
+from contextlib import suppress
 from dataclasses import dataclass, field
 from datetime import UTC, datetime, timedelta
 from functools import lru_cache, partial
@@ -10,10 +11,9 @@ from typing import TYPE_CHECKING
 
 from eco.agent.running import TRY_AGAIN
 from eco.core.model import Exit, Instance, Presence
-from eco.errors import Unavailable
+from eco.errors import Refused, Unavailable
 from eco.sim.agent import Agent
 from eco.sim.clock import LIFE
-from eco.sim.database import database
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 
     from eco.etcd.install import Version
     from eco.sim.disk import Volume
-    from eco.sim.etcd import Entry, Files, Process
+    from eco.sim.etcd import Files, Process
     from eco.sim.stage import Stage
 
 EPOCH = datetime(2030, 1, 1, tzinfo=UTC)
@@ -57,6 +57,8 @@ class Machine:
     stalled: bool = False
     keyless: bool = False
     """Whether it lacks the key that snapshots are encrypted with."""
+    garbles: bool = False
+    """Whether a bit flips in the snapshots that it is sent."""
     ambush: Callable[[str], None] | None = None
     skew: float = 0.0
     flags: Mapping[str, str] = field(default_factory=dict)
@@ -68,7 +70,6 @@ class Machine:
     """When something was last done to it."""
     last_exit: tuple[Exit, str] | None = None
     made: dict[int, Files] = field(default_factory=dict)
-    databases: dict[str, Entry] = field(default_factory=dict)
 
     def __post_init__(self) -> None:
         self.volumes[self.volume.id] = self.volume
@@ -159,8 +160,7 @@ class Machine:
         path = self.side_path(0) / "snap" / "db"
         if files is not None and files.applied is not None:
             path.parent.mkdir()
-            path.write_bytes(content := database(files.applied.index, files.applied.revision, files.applied.term))
-            self.stage.entries[content] = files.applied
+            path.write_bytes(self.stage.database(files.applied))
         return path.parent.parent
 
     def destroyed(self, what: str, files: Files) -> None:
@@ -214,9 +214,13 @@ class Machine:
 
     def defragment(self) -> None:
         """`eco defragment`."""
-        agent = self.agent
-        if agent is not None and not self.volume.paused:  # it would refuse
-            agent.call(agent.loop.ask_to_defragment)
+
+        def ask(agent: Agent) -> None:
+            with suppress(Refused):
+                agent.loop.ask_to_defragment()
+
+        if self.agent is not None:
+            self.agent.call(partial(ask, self.agent))
 
     def start_agent_later(self) -> None:
         """After a moment."""

@@ -7,10 +7,11 @@ from __future__ import annotations
 
 import asyncio
 import hashlib
+from datetime import datetime
 from typing import TYPE_CHECKING, Any, ClassVar, NoReturn
 
+from eco.agent.alarms import NOSPACE
 from eco.core.model import (
-    ArchiveView,
     Exit,
     Group,
     Instance,
@@ -25,9 +26,11 @@ from eco.errors import Bug, Corrupt, Refused, Unavailable
 from eco.etcd import ids
 from eco.etcd.extract import Extracted, How
 from eco.etcd.restore import BUMP, Restored
-from eco.sim.database import database
+from eco.sim.database import flipped
 from eco.sim.disk import files_at
-from eco.sim.etcd import Entry, Files
+from eco.sim.etcd import KEYS, Entry, Files
+from eco.sim.store import StageStore
+from eco.snapshots.archive import Archive
 
 if TYPE_CHECKING:
     from collections.abc import AsyncGenerator, Callable, Mapping, Sequence
@@ -198,7 +201,9 @@ class StageEtcd(Port):
             revision=applied.revision if applied is not None else 0,
             is_learner=is_learner,
             version=process.setup.etcd if process.setup is not None else "",
-            db_size=1 << 20,
+            db_size=KEYS + process.files.grown,
+            db_in_use=KEYS + min(cluster.history, process.files.grown),
+            errors=tuple(f"memberID:{each} alarm:{NOSPACE}" for each in sorted(cluster.full)),
         )
         await self._return(process.machine, ONE_ANSWER)
         return status
@@ -261,7 +266,7 @@ class StageEtcd(Port):
         await self._changed(cluster, process)
 
     async def snapshot(self, urls: Sequence[str]) -> AsyncGenerator[bytes]:
-        """As `EtcdApi.snapshot`; the stream names the entry that it ends with."""
+        """As `EtcdApi.snapshot`."""
         cluster, process = await self._answering(urls)
         applied = process.files.applied
         if applied is None:
@@ -269,7 +274,10 @@ class StageEtcd(Port):
         await self._travel()
         if not self._stage.network.both(self._me, process.machine) or cluster.up(process.files.member) is not process:
             await self._silence(ONE_ANSWER)
-        yield self._stage.named(applied)
+        database = self._stage.database(applied)
+        yield flipped(database) if self._machine.garbles else database
+        await asyncio.sleep(self._stage.rng.uniform(0.2, 5.0))
+        yield hashlib.sha256(database).digest()
 
     async def auth(self, urls: Sequence[str], call: str, **fields: object) -> Any:
         """As `EtcdApi.auth`: there are no users on the stage."""
@@ -277,17 +285,20 @@ class StageEtcd(Port):
 
     async def alarms(self, urls: Sequence[str]) -> tuple[tuple[Id, str], ...]:
         """As `EtcdApi.alarms`."""
-        await self._answering(urls)
-        return ()
+        cluster, _ = await self._answering(urls)
+        return tuple((member, NOSPACE) for member in sorted(cluster.full))
 
     async def disarm(self, urls: Sequence[str], member: Id, alarm: str) -> None:
-        """As `EtcdApi.disarm`: no alarm is ever raised on the stage."""
-        raise Refused(f"{member} has not raised {alarm} at {urls}")
+        """As `EtcdApi.disarm`."""
+        cluster, process = await self._changing(urls, f"disarm {alarm} of {member}")
+        cluster.full.discard(member)
+        await self._changed(cluster, process)
 
     async def compact(self, urls: Sequence[str], revision: int) -> None:
-        """As `EtcdApi.compact`; the stage keeps no history."""
-        del revision
-        await self._answering(urls)
+        """As `EtcdApi.compact`."""
+        cluster, process = await self._changing(urls, f"compact up to {revision}")
+        cluster.history = 0
+        await self._changed(cluster, process)
 
     async def digest(self, urls: Sequence[str], revision: int) -> tuple[str, int]:
         """As `EtcdApi.digest`."""
@@ -392,103 +403,38 @@ class Child:
         self._on_exit()
 
 
-class StageArchive(Port):
-    """`eco.ports.Archive`: snapshots are a line in the store each; their data is a log that the stage knows."""
+class StageArchive(Archive):
+    """The real archive on the store of the stage, as slow as if snapshots were large."""
 
-    def __init__(self, stage: Stage, machine: Machine) -> None:
-        super().__init__(stage, machine)
-        self._condemned: dict[str, str] = {}
-
-    async def look(self) -> ArchiveView:
-        """As `Archive.look`."""
-        keys = await self._reached()
-        held = [self._stage.snapshots[key] for key in keys if key in self._stage.snapshots]
-        good = sorted((s for s in held if s.key not in self._condemned), key=_best)
-        lived = max((s.generation for s in held), default=0)
-        there = {s.key for s in held}
-        return ArchiveView(tuple(good), {k: why for k, why in self._condemned.items() if k in there}, lived)
+    def __init__(self, machine: Machine, cluster: str) -> None:
+        store = StageStore(machine.store, machine.name)
+        super().__init__(store, cluster, now=lambda: datetime.fromisoformat(machine.wall()))
+        self._machine = machine
 
     async def fetch(self, snapshot: Snapshot, into: Path, progress: Callable[[float], None]) -> None:
         """As `Archive.fetch`."""
-        await self._reached()
-        progress(0.5)
-        await asyncio.sleep(self._stage.rng.uniform(0.5, 8.0))
+        await asyncio.sleep(self._machine.stage.rng.uniform(0.5, 8.0))
         self._machine.alive()
         if self._machine.keyless:
             raise Unavailable("this snapshot is encrypted with a key that this node does not have")
-        if snapshot.key in self._stage.rotten:
-            self._condemned[snapshot.key] = "it is corrupt"
-            raise Corrupt(f"the snapshot {snapshot.key} is corrupt")
-        entry = self._stage.archived[snapshot.key]
-        _write(into, entry)
-        self._machine.databases[str(into)] = entry
+        await super().fetch(snapshot, into, progress)
 
-    async def save(  # noqa: PLR0913 - as the port
-        self,
-        stream: AsyncGenerator[bytes],
-        *,
-        generation: int,
-        cluster_id: Id,
-        registry_id: str,
-        by: str,
-        etcd_version: str,
-        members: tuple[str, ...],
-        progress: Callable[[int], None],
-    ) -> Snapshot:
-        """As `Archive.save`."""
-        parts = [part async for part in stream]
-        progress(1)
-        entry = self._stage.entries[parts[0]]
-        key = f"snapshots/{generation:08}/{entry.revision:016x}-{int(self._machine.now() * 1000)}-{by}.db.zst"
-        await asyncio.sleep(self._stage.rng.uniform(0.2, 5.0))
-        snapshot = Snapshot(
-            key=key,
-            revision=entry.revision,
-            stored_size=1,
-            generation=generation,
-            consistent_index=entry.index,
-            term=entry.term,
-            cluster="k",
-            cluster_id=cluster_id,
-            registry_id=registry_id,
-            taken_at=self._machine.wall(),
-            by=by,
-            raw_size=1,
-            raw_sha256="x",
-            etcd_version=etcd_version,
-            members=members,
-        )
-        await self._reached()
-        self._machine.told("effect", f"a snapshot of revision {entry.revision} is stored")
-        self._stage.snapshots[key], self._stage.archived[key] = snapshot, entry
-        self._stage.stored[key] = self._stage.loop.time()
-        self._stage.store.objects[f"k/{key.removesuffix('.db.zst')}.json"] = b"{}"
-        return snapshot
 
-    async def delete(self, snapshot: Snapshot) -> None:
-        """As `Archive.delete`."""
-        await self._reached()
-        self._stage.snapshots.pop(snapshot.key, None)
-        self._stage.store.objects.pop(f"k/{snapshot.key.removesuffix('.db.zst')}.json", None)
+class StageGauges(Port):
+    """`eco.agent.upkeep.Gauges`."""
 
-    async def orphans(self) -> tuple[str, ...]:
-        """As `Archive.orphans`: there are none."""
-        return ()
+    _counted = 0.0, 0.0
 
-    async def sweep(self, orphan: str) -> None:
-        """As `Archive.sweep`."""
-        raise Bug(f"{orphan} is no orphan")
+    def filling(self) -> str:
+        """As `Gauges.filling`: there are no keys on the stage."""
+        return ""
 
-    async def _reached(self) -> tuple[str, ...]:
-        """The keys of the snapshots, from a store that answers."""
-        store = self._stage.store
-        await asyncio.sleep(self._stage.rng.uniform(*store.delay))
-        self._machine.alive()
-        if store.down or self._me in store.cut:
-            await self._silence(4.0)
-        if self._me in store.denied:
-            raise Refused("the store denies access")
-        return tuple(self._stage.snapshots)
+    async def syncs(self, instance: Instance) -> tuple[float, float] | None:
+        """As `Gauges.syncs`: one more since the last question."""
+        del instance
+        seconds, syncs = self._counted
+        self._counted = seconds + self._machine.volume.sync, syncs + 1
+        return self._counted
 
 
 class StageTools(Port):
@@ -507,9 +453,7 @@ class StageTools(Port):
             self._stage.judge.torn |= {log.write}
             dropped, because, log = (log.index, log.index), "the last entry could not be kept", log.before
         db = into / "db"
-        _write(db, log)
-        self._machine.databases[str(db)] = log
-        self._stage.entries[db.read_bytes()] = log
+        _write(db, self._stage.database(log))
         return Extracted(db, How.WHOLE, files.log.term, files.log.index, log.index, dropped, because)
 
     async def restore(self, db: Path, into: Path, job: Job, *, lossy: bool, progress: Progress) -> Restored:
@@ -517,7 +461,7 @@ class StageTools(Port):
         progress("restore", 0.5)
         await asyncio.sleep(self._stage.rng.uniform(0.2, 3.0))
         self._machine.alive()
-        log = self._machine.databases[str(db)]
+        log = self._stage.judge.restores(self._machine, db)
         revision = max(log.revision, job.beyond) + BUMP if lossy else log.revision
         member = ids.founder_id((job.peer_url,), job.side.token)
         cluster = ids.cluster_id((member,))
@@ -525,17 +469,13 @@ class StageTools(Port):
         self._machine.made[job.side.number] = Files(member, cluster, root, root)
         self._stage.restored(cluster, member, job.peer_url, root)
         made = into / "member"
-        _write(made / "nothing", log)
+        _write(made / "nothing", b"")
         return Restored(made, cluster, member, revision, lossy, (), "")
 
 
-def _write(path: Path, entry: Entry) -> None:
+def _write(path: Path, content: bytes) -> None:
     path.parent.mkdir(parents=True, exist_ok=True)
-    path.write_bytes(database(entry.index, entry.revision, entry.term))
-
-
-def _best(snapshot: Snapshot) -> tuple[int, int, int, int, str]:
-    return snapshot.generation, snapshot.term, snapshot.consistent_index, snapshot.revision, snapshot.taken_at
+    path.write_bytes(content)
 
 
 def _sorted(cluster: Cluster) -> tuple[Member, ...]:

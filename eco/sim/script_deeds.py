@@ -240,7 +240,8 @@ TO_MACHINE: Mapping[Verb, ToMachine] = {
 
 
 def _spoil_snapshot(stage: Stage) -> None:
-    stage.rotten |= set(sorted(stage.snapshots)[-1:])
+    for key in sorted(stage.snapshots)[-1:]:
+        stage.rot(key)
 
 
 TO_ALL: Mapping[Verb, ToAll] = {

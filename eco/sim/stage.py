@@ -20,12 +20,16 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+import zstandard
+
 from eco.core.decision import Situation
 from eco.core.model import Exit, Group, Member
 from eco.core.policy import Policy
 from eco.etcd import ids
 from eco.etcd.install import Version
+from eco.sim.agent import CLUSTER
 from eco.sim.clock import StageLoop
+from eco.sim.database import database, flipped, unpacked
 from eco.sim.disk import Volume
 from eco.sim.etcd import Cluster, Entry, Files, Process
 from eco.sim.judge import Judge
@@ -33,6 +37,7 @@ from eco.sim.machine import Machine
 from eco.sim.network import Network
 from eco.sim.store import Objects
 from eco.sim.trace import Trace
+from eco.snapshots.naming import manifest_key
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Coroutine, Iterable, Iterator, Mapping
@@ -125,12 +130,10 @@ class Stage:
         self.away: dict[str, Volume] = {}
         """Volumes of machines that are not there, and may come back."""
         self.clusters: dict[Id, Cluster] = {}
-        self.snapshots: dict[str, Snapshot] = {}
-        self.archived: dict[str, Entry] = {}
-        self.stored: dict[str, float] = {}
-        """When each snapshot was."""
         self.rotten: set[str] = set()
+        """Snapshots that are, or have been read as, something else than was stored."""
         self.entries: dict[bytes, Entry] = {}
+        """Every database that there was, and the log that is applied in it."""
         self.buried: list[Agent] = []
         self.over = False
         self.fault: BaseException | None = None
@@ -290,11 +293,28 @@ class Stage:
             self._home = tempfile.TemporaryDirectory(prefix="eco-stage-")
         return Path(self._home.name)
 
-    def named(self, entry: Entry) -> bytes:
-        """A name of a log, which `entries` has."""
-        name = f"{entry.term}/{entry.index}/{len(self.entries)}".encode()
-        self.entries[name] = entry
-        return name
+    # ------------------------------------------------------------ snapshots
+
+    def database(self, entry: Entry) -> bytes:
+        """A true one, like no other, that has applied this log."""
+        content = database(entry.index, entry.revision, entry.term, str(len(self.entries)).encode())
+        self.entries[content] = entry
+        return content
+
+    @property
+    def snapshots(self) -> dict[str, Snapshot]:
+        """Those whose data and manifest lie in the store, by their keys."""
+        return {
+            key: stored.snapshot
+            for key, stored in self.judge.stored.items()
+            if all(f"{CLUSTER}/{part}" in self.store.objects for part in (key, manifest_key(key)))
+        }
+
+    def rot(self, key: str) -> None:
+        """A bit flips in this snapshot, which can be unpacked and opened all the same."""
+        objects, where = self.store.objects, f"{CLUSTER}/{key}"
+        objects[where] = zstandard.compress(flipped(unpacked(objects[where])))
+        self.rotten.add(key)
 
     # ------------------------------------------------------------ etcd
 
@@ -467,6 +487,7 @@ def healthy(names: Iterable[str]) -> Callable[[Stage], bool]:
         recorded = rosters[-1].voters if rosters else stage.judge.charters[cluster.generation].founders
         return (
             lead is not None
+            and not cluster.full
             and len(voters) == len(cluster.members)
             and sorted(p.machine for i, p in cluster.running.items() if i in voters) == expected
             and len(cluster.supporters(lead)) == len(voters) == len(expected)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from eco.sim.agent import COMPARED
+from eco.sim.agent import MAINTENANCE
 from eco.sim.stage import healthy
 from tests.sim.stories import LONG, WELL, followers, leader, serving, told, wipe
 
@@ -33,20 +33,20 @@ def test_the_odd_one_is_replaced_and_a_sound_one_takes_a_snapshot_at_once() -> N
         odd = followers(stage)[0]
         member, before = alter(odd), {*stage.snapshots}
 
-        await stage.until(lambda _: member not in serving(stage).members, COMPARED + LONG, "it is removed")
+        await stage.until(lambda _: member not in serving(stage).members, MAINTENANCE.compare_interval + LONG, "it is removed")
         await stage.until(healthy("abc"), WELL, "well")
         await stage.for_seconds(LONG)
 
         assert len(stage.snapshots.keys() - before) == 1
 
-    told("abc", story, snapshots_every=10 * COMPARED)
+    told("abc", story, snapshots_every=10 * MAINTENANCE.compare_interval)
 
 
 def test_a_doubt_outlives_the_agent_that_has_compared_and_ends_when_a_person_has_chosen() -> None:
     async def story(stage: Stage) -> None:
         (odd,) = followers(stage)
         alter(odd)
-        await stage.until(undecided, COMPARED + LONG, "it is found")
+        await stage.until(undecided, MAINTENANCE.compare_interval + LONG, "it is found")
         await stage.for_seconds(OFTEN)
         before = {*stage.snapshots}
 
@@ -65,7 +65,7 @@ def test_a_doubt_ends_for_all_when_the_members_agree_again() -> None:
     async def story(stage: Stage) -> None:
         (odd,) = followers(stage)
         alter(odd)
-        await stage.until(undecided, COMPARED + LONG, "it is found")
+        await stage.until(undecided, MAINTENANCE.compare_interval + LONG, "it is found")
         await stage.for_seconds(OFTEN)
         before, files = {*stage.snapshots}, odd.volume.files
         assert files is not None

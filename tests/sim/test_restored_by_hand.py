@@ -25,7 +25,7 @@ async def restore_by_hand(stage: Stage, names: str, *, keep_stamp: bool) -> None
     await stage.until(lambda _: bool(stage.snapshots), WELL, "a snapshot is taken")
     urls = {name: (machine.peer_url,) for name, machine in stage.machines.items()}
     members = {i: Member(i, name, url) for name, url in urls.items() for i in [ids.founder_id(url, TOKEN)]}
-    (saved,) = stage.archived.values()
+    (saved,) = (stored.log for stored in stage.judge.stored.values())
     cluster = stage.cluster(ids.cluster_id(members), members)
     cluster.committed = Entry(None, 1, 3, revision=saved.revision, base=frozenset(saved.writes()))
     for name, machine in stage.machines.items():

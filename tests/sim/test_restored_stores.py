@@ -73,8 +73,6 @@ def restore(stage: Stage, copy: dict[str, bytes], *, but: str = "") -> None:
     """The store is as it was, `but` for these objects, and so is what the judge knows of its charters."""
     copy = copy | {key: data for key, data in stage.store.objects.items() if but and but in key}
     stage.store.objects = copy
-    for key in [key for key in stage.snapshots if f"k/{key.removesuffix('.db.zst')}.json" not in copy]:
-        del stage.snapshots[key]
     numbers = {int(key[-13:-5]) for key in copy if "/charters/" in key}
     stage.judge.charters = {n: charter for n, charter in stage.judge.charters.items() if n in numbers}
 
