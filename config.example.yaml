@@ -288,6 +288,9 @@ eco:
     #keep-hourly: 0
     #keep-daily: 0
     #keep-weekly: 0
+    # How long the last node to stop may take for its final snapshot. Whoever stops eco should wait
+    # twice as long, and a minute more (TimeoutStopSec of systemd; the Helm chart sees to it).
+    #final-timeout: 1m
 
     # Encryption of snapshots before they leave this machine, so that whoever reads the store does not
     # read your data. Without the key nobody restores from them, eco neither: keep a copy where no

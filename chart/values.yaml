@@ -35,7 +35,7 @@ certificates:
 persistence:
   # false: an emptyDir, which goes with its pod. The cluster bears that as long as a majority stays.
   enabled: true
-  # Empty: the cluster's default class.
+  # Empty: the cluster's default class; "-": none.
   storageClass: ""
   accessModes: [ReadWriteOnce]
   size: 8Gi
@@ -59,7 +59,7 @@ serviceAccount:
 
 podDisruptionBudget:
   # Drains leave a quorum: they take one of three members at a time, two of five. A replicaCount of 1 or 2 can spare nobody, and gives
-  # one up all the same, so that its nodes can be drained at all.
+  # one up all the same, so that its nodes can be drained at all; `kubectl scale` to such a size blocks drains.
   enabled: true
   # One member at a time, whatever their number: five then bear a fault in the middle of a drain.
   oneAtATime: false
@@ -127,8 +127,15 @@ podSecurityContext:
   fsGroupChangePolicy: OnRootMismatch
   seccompProfile: {type: RuntimeDefault}
 
-# Seconds for a member to hand over, to be taken out of the cluster when it leaves, and for the last snapshot.
-terminationGracePeriodSeconds: 180
+updateStrategy:
+  # RollingUpdate replaces a pod when the one before is ready, and helm refuses to begin it while the quorum can spare nobody. With
+  # OnDelete you delete the pods yourself.
+  type: RollingUpdate
+
+# What the last member to stop may take for the final snapshot: raise it for a large database, or a slow way to the bucket.
+finalSnapshotSeconds: 60
+# Seconds for a member to hand over, to be taken out of the cluster when it leaves, and for that snapshot. 0: twice its time, and a minute.
+terminationGracePeriodSeconds: 0
 
 # Certificates, keys, credentials and the like, as a pod has them.
 extraEnv: []

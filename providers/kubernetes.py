@@ -48,7 +48,7 @@ if TYPE_CHECKING:
 
 log = logging.getLogger(__name__)
 
-REFRESH = 30.0
+REFRESH = 60.0
 """Seconds that an answer is good for when no watch says otherwise."""
 
 MESSAGE = 1000
@@ -288,9 +288,9 @@ class StatefulSet:
             listed = await self._api.get(path, _Slices, **ours)
         except Refused:
             return None
+        self._watch(path, **ours)
         if listed is None or not listed.items:
             return None
-        self._watch(path, **ours)
         return [endpoint for item in listed.items for endpoint in item.endpoints or ()]
 
     def _disks(self, place: _Place, spec: _Spec) -> _Disks:
@@ -379,7 +379,7 @@ class StatefulSet:
                         if _news(event, seen):
                             self._good_until = 0.0
             except Expired:
-                version = ""
+                version, self._good_until = "", 0.0  # nobody tells what was deleted in the gap
             except (Unavailable, Refused, Corrupt) as trouble:
                 log.debug("The watch on %s has ended: %s", path, trouble)
                 await asyncio.sleep(RETRY)

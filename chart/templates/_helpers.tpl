@@ -33,7 +33,7 @@ helm.sh/chart: {{ .Chart.Name }}-{{ .Chart.Version }}
 
 {{/* etcd's TLS on one side, client or peer: as it is configured, or with the files of a Secret. */}}
 {{- define "eco.transport" -}}
-{{- if index .values.certificates .side -}}
+{{- if get (default dict .values.certificates) .side -}}
 {{- $at := printf "/etc/eco-%s" .side -}}
 auto-tls: false
 cert-file: {{ $at }}/tls.crt
@@ -74,7 +74,9 @@ http{{ if or (get $tls "auto-tls") (get $tls "cert-file") }}s{{ end }}
 
 {{/* What the names of the records begin with. */}}
 {{- define "eco.prefix" -}}
-{{ dig "snapshot" "prefix" (include "eco.fullname" . | trunc 40 | trimSuffix "-") .Values.config }}
+{{- $name := include "eco.fullname" . -}}
+{{- if gt (len $name) 40 }}{{ $name = printf "%s-%s" (trunc 31 $name) (sha256sum $name | trunc 8) }}{{ end -}}
+{{ dig "snapshot" "prefix" $name .Values.config }}
 {{- end }}
 
 {{/* The configuration: the user's, and what follows from being a pod behind a Service. */}}
@@ -85,9 +87,14 @@ http{{ if or (get $tls "auto-tls") (get $tls "cert-file") }}s{{ end }}
 {{- $pod := dict "asg" (dict "provider" "kubernetes") -}}
 {{- if include "eco.records" . }}{{ $_ := set $pod "snapshot" (dict "interval" 0 "prefix" (include "eco.prefix" .)) }}{{ end -}}
 {{- $eco := merge (dict) (deepCopy .Values.config) $pod -}}
+{{- if and (include "eco.records" .) (or $eco.snapshot.cron (regexMatch "[1-9]" (toString $eco.snapshot.interval))) -}}
+{{- fail "config.snapshot: ConfigMaps hold no snapshots; set provider to s3 or file, or leave interval and cron out" -}}
+{{- end -}}
+{{- if hasKey $eco.snapshot "final-timeout" }}{{ fail "config.snapshot.final-timeout: set finalSnapshotSeconds, which the grace period follows" }}{{ end -}}
+{{- if ne (int .Values.finalSnapshotSeconds) 60 }}{{ $_ := set $eco.snapshot "final-timeout" (printf "%ds" (int .Values.finalSnapshotSeconds)) }}{{ end -}}
 {{- $_ := set $eco "tls" (merge (dict "names" $names) (default dict $eco.tls)) -}}
 {{- range $side := list "client" "peer" -}}
-{{- if index $.Values.certificates $side -}}
+{{- if get (default dict $.Values.certificates) $side -}}
 {{- $tls := include "eco.transport" (dict "values" $.Values "side" $side) | fromYaml -}}
 {{- $_ := set $eco "etcd" (default dict $eco.etcd) -}}
 {{- $_ := set $eco.etcd (printf "%s-transport-security" $side) $tls -}}
@@ -129,4 +136,16 @@ http{{ if or (get $tls "auto-tls") (get $tls "cert-file") }}s{{ end }}
 {{- with .Values.extraVolumes }}
 {{ toYaml . }}
 {{- end }}
+{{- end }}
+
+{{/* A rolling update waits for each pod that it has replaced, and takes the first however the others are. */}}
+{{- define "eco.spare" -}}
+{{- if and .Release.IsUpgrade (eq .Values.updateStrategy.type "RollingUpdate") -}}
+{{- with (lookup "apps/v1" "StatefulSet" .Release.Namespace (include "eco.fullname" .)).status -}}
+{{- $ready := int64 .readyReplicas -}}
+{{- if and (eq .currentRevision .updateRevision) (lt $ready (int64 .replicas)) (eq $ready (add1 (div .replicas 2))) -}}
+{{- fail (printf "%d of %d members are ready, and to replace one of them would cost the quorum: see to the others first (eco status), or set updateStrategy.type=OnDelete and delete the pods yourself, those first that are not ready" $ready (int64 .replicas)) -}}
+{{- end -}}
+{{- end -}}
+{{- end -}}
 {{- end }}

@@ -41,7 +41,13 @@ rules:
   # The cluster's records, and its secrets in a Secret of their own. A right to create cannot be limited to some names.
   - apiGroups: [""]
     resources: [configmaps]
-    verbs: [get, list, create, update, delete]
+    verbs: [get, list, create]
+  # The leader's sign of life: no other is ever changed, and none is deleted.
+  {{- $key := printf "%s/alive.json" (dig "cluster" "etcd" .Values.config) }}
+  - apiGroups: [""]
+    resources: [configmaps]
+    resourceNames: [{{ include "eco.prefix" . }}-{{ regexReplaceAll "[^a-z0-9]+" $key "-" | trimAll "-" }}-{{ sha256sum $key | trunc 16 }}]
+    verbs: [update]
   - apiGroups: [""]
     resources: [secrets]
     resourceNames: [{{ include "eco.prefix" . }}-secrets]
@@ -58,4 +64,4 @@ roleRef:
   kind: Role
   name: {{ include "eco.fullname" . }}
 subjects:
-  - {kind: ServiceAccount, name: {{ include "eco.account" . }}, namespace: {{ .Release.Namespace }}}
+  - {kind: ServiceAccount, name: {{ include "eco.account" . }}, namespace: {{ .Release.Namespace | quote }}}

@@ -26,7 +26,7 @@ spec:
       {{- if eq $scheme "https" }}
       tlsConfig:
         # Pods are asked at their addresses, for which no certificate is made; this name stands in each.
-        serverName: localhost
+        serverName: {{ include "eco.fullname" $ }}.{{ $.Release.Namespace }}.svc
         ca: {secret: {name: {{ $secret }}, key: ca.crt}}
         cert: {secret: {name: {{ $secret }}, key: tls.crt}}
         keySecret: {name: {{ $secret }}, key: tls.key}

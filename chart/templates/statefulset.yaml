@@ -1,3 +1,4 @@
+{{- include "eco.spare" . -}}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -8,11 +9,12 @@ spec:
   serviceName: {{ include "eco.fullname" . }}-members
   # All at once: members are born together, and one that waits for its quorum must not keep the others from starting.
   podManagementPolicy: Parallel
+  updateStrategy: {type: {{ .Values.updateStrategy.type }}{{ if eq .Values.updateStrategy.type "OnDelete" }}, rollingUpdate: null{{ end }}}
   selector:
     matchLabels: {{- include "eco.selector" . | nindent 6 }}
   template:
     metadata:
-      labels: {{- merge (dict) .Values.podLabels (include "eco.selector" . | fromYaml) | toYaml | nindent 8 }}
+      labels: {{- merge (dict) (include "eco.selector" . | fromYaml) (default dict .Values.podLabels) | toYaml | nindent 8 }}
       annotations:
         # A changed configuration rolls the pods, one after the other as each serves again.
         checksum/config: {{ include "eco.configuration" . | sha256sum }}
@@ -21,7 +23,7 @@ spec:
         {{- end }}
     spec:
       serviceAccountName: {{ include "eco.account" . }}
-      terminationGracePeriodSeconds: {{ .Values.terminationGracePeriodSeconds }}
+      terminationGracePeriodSeconds: {{ default (add 60 (mul 2 .Values.finalSnapshotSeconds)) .Values.terminationGracePeriodSeconds }}
       enableServiceLinks: false
       securityContext: {{- toYaml .Values.podSecurityContext | nindent 8 }}
       {{- with .Values.image.pullSecrets }}
@@ -40,7 +42,7 @@ spec:
         {{- with .Values.affinity }}
         {{- toYaml . | nindent 8 }}
         {{- end }}
-        {{- if not (hasKey .Values.affinity "podAntiAffinity") }}
+        {{- if not (hasKey (default dict .Values.affinity) "podAntiAffinity") }}
         # Not by constraints of the spread: nodes without a zone would count as bad as each other, whoever is there.
         podAntiAffinity:
           preferredDuringSchedulingIgnoredDuringExecution:
@@ -108,7 +110,7 @@ spec:
       spec:
         accessModes: {{- toYaml .Values.persistence.accessModes | nindent 10 }}
         {{- with .Values.persistence.storageClass }}
-        storageClassName: {{ . }}
+        storageClassName: {{ ternary "" . (eq . "-") | quote }}
         {{- end }}
         resources: {requests: {storage: {{ .Values.persistence.size }}}}
   {{- end }}

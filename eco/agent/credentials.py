@@ -343,7 +343,7 @@ class Credentials:
         if self._ours and (not before or self._newest > max(newest, self._authorities[-1].number)):
             self._compared = -COMPARED
             self._woken.set()
-        theirs = [sight.value if isinstance(sight, Known) else None for sight in o.peers.values()]
+        theirs = view.fellows.values()
         self._oldest = min((report.authority if report else 0 for report in theirs), default=self._newest)
         if self._superseded():
             self._woken.set()

@@ -34,7 +34,6 @@ from eco.core.decision import Situation
 from eco.core.instants import instant
 from eco.core.membership import successor
 from eco.core.model import MEMBER, Data, Intent, News, Standing
-from eco.core.sight import Known
 from eco.core.steps import MoveLeader, Stop
 from eco.core.view import View, view_of
 from eco.errors import ConfigError, Corrupt, Refused, Unavailable
@@ -208,7 +207,7 @@ class Agent:
 
     def _is_complete(self) -> bool:
         """Whether every other node is heard."""
-        return self._last is not None and all(isinstance(each, Known) for each in self._last[0].peers.values())
+        return self._last is not None and None not in view_of(self._last[0]).fellows.values()
 
     async def _part(self) -> None:
         """Let the provider end this instance, and its disk, once all that lies there is stored. It may not wait for

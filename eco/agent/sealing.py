@@ -18,7 +18,6 @@ from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
 
-from eco.core.sight import Known
 from eco.core.view import view_of
 from eco.errors import ConfigError, Corrupt, Refused, Unavailable
 from eco.tls.authority import Authority
@@ -56,9 +55,9 @@ class Sealing:
 
     def seen(self, o: Observation) -> None:
         """A new look."""
-        before, reports = self._is_my_turn, sorted(o.peers.items())
-        self._lacking = tuple(name for name, s in reports if not (isinstance(s, Known) and s.value.unlocks))
-        self._is_my_turn = view_of(o).at_home and not self._lacking and all(o.me < name for name in o.peers)
+        before, reports = self._is_my_turn, view_of(o).fellows
+        self._lacking = tuple(name for name, report in reports.items() if report is None or not report.unlocks)
+        self._is_my_turn = view_of(o).at_home and not self._lacking and all(o.me < name for name in reports)
         if self._is_my_turn and not before:
             self._woken.set()
 

@@ -119,7 +119,7 @@ def _policy(eco: Eco) -> Policy:
         leaderless=10 * eco.etcd.election_timeout,
         recovery_waits=eco.recovery == "safest",
         recovery_patience=eco.recovery_patience,
-        final_patience=Policy().final_patience if backups else 0.0,
+        final_patience=eco.snapshot.final_timeout if backups else 0.0,
         rewrite_share=eco.maintenance.free_share / 100,
         rewrite_least=eco.maintenance.free_least,
     )

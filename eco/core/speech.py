@@ -43,7 +43,7 @@ def among_members(view: View, before: Speech, *, wanted: bool) -> Speech:
     if view.my_id in secure or secure == urls.keys():
         return Speech(secure=True, certificates=True)
     crashed = view.my_id in urls and not isinstance(view.o.process, Running)
-    understood = all(isinstance(sight, Known) and sight.value.equipped for sight in view.o.peers.values())
+    understood = all(report is not None and report.equipped for report in view.fellows.values())
     return Speech(secure=understood and not crashed, certificates=True)
 
 

@@ -249,6 +249,8 @@ def _left(view: View, memory: Memory, policy: Policy, *, final: bool) -> Step:
     process = view.o.process
     if final or isinstance(process, Running):
         return Stop("asked to leave; etcd has stopped", then_exit=True)
+    if view.o.upkeep.rewriting:
+        return Hold("my database is being rewritten: etcd is started after that, so that it can be removed in order")
     removed = process.exit is Exit.REMOVED
     why = dormant(view, memory, policy)
     if why and not (removed or memory.rival) and process.not_before <= view.o.now:

@@ -97,7 +97,7 @@ def _cut_off(view: View, memory: Memory, policy: Policy) -> bool:
     began, after = memory.leaderless_since, memory.alive_after
     if began is None or after is None or after < max(began + policy.leaderless, view.o.now - policy.alive_watch):
         return False
-    return view.at_home and len(view.reports) < len(view.o.peers)
+    return view.at_home and None in view.fellows.values()
 
 
 def _denied_life(view: View) -> str:

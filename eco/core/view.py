@@ -141,6 +141,15 @@ class View:
         """The peers that report, by name."""
         return {name: sight.value for name, sight in self.o.peers.items() if isinstance(sight, Known)}
 
+    @cached_property
+    def fellows(self) -> dict[str, Report | None]:
+        """The peers that have to be ready for what all change together, None for the silent. Who has left is not
+        awaited: a slot of a StatefulSet is listed for as long as its claim is kept."""
+        voters = {voter.name for voters in self.voter_sets for voter in voters}
+        leaving = {name for name, said in self.listing.items() if said is Presence.LEAVING}
+        left = leaving - voters - self.reports.keys() if voters else set()
+        return {name: self.reports.get(name) for name in sorted(self.o.peers) if name not in left}
+
     def presence(self, name: str) -> Presence | None:
         """What the provider says of a listed instance; None when it does not list it."""
         return self.listing.get(name)

@@ -206,6 +206,8 @@ def render(page: Page) -> bytes:
 def unknown(o: Observation) -> dict[str, str]:
     """The facts that this look did not get, of those asked for in this state, and why."""
     facts: dict[str, Sight[Any]] = {"provider": o.group, "disk": o.disk, "registry": o.registry}
+    if isinstance(o.group, Known) and o.group.value.partial:
+        facts["provider"] = Unknown(o.group.value.partial)
     if isinstance(o.process, Running):
         facts["etcd"] = o.mine
     if not (isinstance(o.mine, Known) and o.mine.value.readable):

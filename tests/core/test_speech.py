@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Final
 import pytest
 from msgspec.structs import replace
 
-from eco.core.model import Setup
+from eco.core.model import Instance, Presence, Setup
 from eco.core.sight import Known, Unknown
 from eco.core.speech import Speech, among_members, is_clear, is_equipped
 from eco.core.view import View
@@ -89,3 +89,19 @@ def test_what_an_etcd_has_certificates_for_is_seen_from_its_setup() -> None:
         (False, True),
         (False, False),
     ]
+
+
+@pytest.mark.parametrize(
+    ("name", "presence", "speech"),
+    [("d", Presence.LEAVING, SECURE), ("d", Presence.PRESENT, EQUIPPED), ("c", Presence.LEAVING, EQUIPPED)],
+)
+def test_of_the_silent_all_are_awaited_but_who_has_left(name: str, presence: Presence, speech: Speech) -> None:
+    """A StatefulSet that was scaled down keeps its claims, and their slots stay listed."""
+    o = equipped(listed(running, ""), "bc")
+    assert isinstance(o.group, Known)
+    instances = {each.name: each for each in o.group.value.instances} | {name: Instance(name, name, presence=presence)}
+    group = replace(o.group.value, instances=tuple(instances.values()))
+
+    o = replace(o, group=Known(group), peers={**o.peers, name: Unknown("no such host")})
+
+    assert among_members(View(o), SECURE, wanted=True) == speech

@@ -10,7 +10,6 @@ import yaml
 
 from eco.agent.claiming import GRACE
 from eco.config import load
-from eco.core.policy import Policy
 from tests.kubernetes.control_plane import rendered
 
 if TYPE_CHECKING:
@@ -54,6 +53,8 @@ MANY = {
             {"topologyKey": "kubernetes.io/hostname", "maxSkew": 1, "whenUnsatisfiable": "DoNotSchedule"}
         ]
     },
+    "nothing": {"affinity": None, "certificates": None, "persistence__storageClass": "-", "enabled": True},
+    "by hand": {"updateStrategy__type": "OnDelete", "podLabels": {"app.kubernetes.io/name": "other"}},
     "account": {"serviceAccount__name": "default"},
     "certificates": {"certificates__client": "etcd-tls", "certificates__peer": "etcd-peer-tls"},
 }
@@ -147,10 +148,24 @@ def test_the_network_policy_limits_where_members_go_only_when_asked_to() -> None
     assert (spec["egress"][0]["to"], spec["egress"][-1]) == ([{"podSelector": spec["podSelector"]}], bucket)
 
 
-def test_the_grace_period_outlasts_the_longest_stop_and_its_final_snapshot() -> None:
-    policy = Policy()
+@pytest.mark.parametrize("seconds", [30, 60, 900])
+def test_the_grace_period_outlasts_the_longest_stop_and_its_final_snapshot(seconds: int, tmp_path: Path) -> None:
+    values = {"finalSnapshotSeconds": seconds, "config__snapshot": {"provider": "s3", "bucket": "backups"}}
+    (tmp_path / "eco.yaml").write_text(one("ConfigMap", rendered(**values))["data"]["eco.yaml"])
+    policy = load(tmp_path / "eco.yaml").policy
+    assert policy.final_patience == seconds
     waiting = max(policy.leave_patience, policy.stop_patience + policy.final_patience)
-    assert pod()["terminationGracePeriodSeconds"] > waiting + GRACE + policy.final_patience
+    assert pod(**values)["terminationGracePeriodSeconds"] >= waiting + GRACE + policy.final_patience
+
+
+def test_long_names_that_begin_alike_share_no_records() -> None:
+    first, second = (one("Secret", rendered(fullnameOverride="a" * 45 + end)) for end in "bc")
+    assert first["metadata"]["name"] != second["metadata"]["name"]
+
+
+def test_backups_into_configmaps_are_refused() -> None:
+    with pytest.raises(ValueError, match="ConfigMaps hold no snapshots"):
+        rendered(config__snapshot__interval="30m")
 
 
 def test_rights_are_no_more_than_what_is_used() -> None:

@@ -150,7 +150,7 @@ async def test_a_renewed_token_is_used_and_a_revoked_one_is_said(
 
 
 @pytest.mark.usefixtures("provider")
-async def test_a_watch_goes_on_where_it_was_and_begins_anew_when_that_is_too_long_ago(site: Site) -> None:
+async def test_a_watch_goes_on_where_it_was_and_is_told_when_that_is_too_long_ago(site: Site) -> None:
     api, claims = Api(site.plane.url, site.accounts), f"/api/v1/namespaces/{site.namespace}/persistentvolumeclaims"
     events = api.watch(claims, "")
     first = [await anext(events) for _ in range(3)]
@@ -166,8 +166,8 @@ async def test_a_watch_goes_on_where_it_was_and_begins_anew_when_that_is_too_lon
         await anext(events)
 
 
-async def test_a_quiet_group_asks_less_than_once_in_three_seconds(site: Site, provider: StatefulSet) -> None:
-    """So that three pods ask less than once a second."""
+async def test_looks_at_a_quiet_group_ask_nobody(site: Site, provider: StatefulSet) -> None:
+    """All that three pods ask is counted in tests/pods."""
 
     def asked() -> float:
         lines = site.plane.ask("GET", "metrics").decode().splitlines()

@@ -23,8 +23,30 @@ class TestConfigMaps(SmallObjects, SharedStoreConformance):  # type: ignore[misc
 
     @pytest.fixture
     def place(self, site: Site) -> Place:
+        """With more rights than a member has: the suite changes and deletes whatever it likes."""
+        anything = {"apiGroups": [""], "resources": ["configmaps", "secrets"], "verbs": ["*"]}
         site.install()
+        site.plane.patch(site.namespace, "Role", "eco", {"rules": [anything]})
         return Place(ConfigMaps, site.settings, Path("/"))
+
+
+@pytest.mark.parametrize("cluster", ["etcd", "my-shop"])
+async def test_a_member_changes_no_configmap_but_the_sign_of_life(site: Site, cluster: str) -> None:
+    site.install(config__cluster=cluster)
+    store = ConfigMaps(Api(site.plane.url, site.accounts), "eco")
+    alive, charter, tried = (f"{cluster}/{key}" for key in ("alive.json", "charters/1.json", "doctor/1"))
+
+    for beat in (b"1", b"2"):
+        await store.replace(alive, beat)
+    assert await store.create(charter, b"1")
+    assert await store.create(tried, b"1")
+    await store.delete(tried)
+
+    assert await store.list("") == (alive, charter)
+    with pytest.raises(Refused, match="cannot update"):
+        await store.replace(charter, b"2")
+    with pytest.raises(Refused, match="cannot delete"):
+        await store.delete(charter)
 
 
 async def test_what_others_keep_in_the_namespace_is_not_listed(site: Site) -> None:

@@ -6,8 +6,23 @@ from tests.mutants.mutant import mutant
 
 STAGE, RECOVERIES = "tests/sim/test_stage.py::test_", "tests/sim/test_traces_of_recoveries.py::test_"
 UNLISTED = "tests/sim/test_unlisted_voters.py::test_"
+UPKEEP = "tests/sim/test_upkeep_on_stage.py::test_"
 
 FOUND = (
+    mutant(
+        "found: who leaves starts etcd on a database that is being rewritten",
+        "eco/core/stopping.py",
+        "if view.o.upkeep.rewriting:",
+        "if False:",
+        f"{UPKEEP}who_is_to_leave_while_its_database_is_rewritten_starts_no_etcd_on_that",
+    ),
+    mutant(
+        "found: a database that is full again waits for its rest to end",
+        "eco/agent/upkeep.py",
+        "self._world.care.hurry()",
+        "pass",
+        f"{UPKEEP}a_database_that_runs_full_again_and_again_gets_room_each_time",
+    ),
     mutant(
         "found: a plight is looked at four times a second for as long as it lasts",
         "eco/agent/loop.py",

@@ -4,9 +4,10 @@ from __future__ import annotations
 
 from tests.mutants.core import CORE
 from tests.mutants.found import FOUND
+from tests.mutants.judged import JUDGED
 from tests.mutants.protocol import PROTOCOL
 from tests.mutants.settings import SETTINGS
 from tests.mutants.traces import TRACES
 from tests.mutants.upkeep import UPKEEP
 
-MUTANTS = (*TRACES, *FOUND, *PROTOCOL, *CORE, *SETTINGS, *UPKEEP)
+MUTANTS = (*TRACES, *FOUND, *JUDGED, *PROTOCOL, *CORE, *SETTINGS, *UPKEEP)

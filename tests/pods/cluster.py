@@ -65,6 +65,7 @@ class Release:
 
     namespace: str
     values: dict[str, object] = field(default_factory=dict)
+    chart: str = field(default=CHART, kw_only=True)
 
     # ------------------------------------------------------------ helm
 
@@ -73,16 +74,29 @@ class Release:
 
     def install(self) -> None:
         """As docs/kubernetes.md says, with what this cluster needs."""
-        self.helm("install", NAME, CHART, *self._set())
+        self.helm("install", NAME, self.chart, *self._set())
 
     def upgrade(self, **further: object) -> None:
         """`helm upgrade`, which keeps the values so far; `a__b=1` is the value `a.b`."""
         self.values |= {name.replace("__", "."): value for name, value in further.items()}
-        self.helm("upgrade", NAME, CHART, *self._set())
+        self.helm("upgrade", NAME, self.chart, *self._set())
 
     def rolled(self) -> None:
         """Wait until every pod is of the newest settings."""
         self.kubectl("rollout", "status", f"statefulset/{FULL}", "--timeout=10m", timeout=620)
+
+    @contextmanager
+    def one_at_a_time(self) -> Iterator[None]:
+        """Meanwhile one of three members is missing at times, and never two."""
+        each = "jsonpath=0{.status.readyReplicas}{'\\n'}"
+        words = ("kubectl", "-n", self.namespace, "get", "statefulset", FULL, "--watch", "-o", each)
+        with subprocess.Popen(words, stdout=subprocess.PIPE, text=True) as watch:
+            try:
+                yield
+            finally:
+                watch.terminate()
+            ready = [int(line) for line in watch.communicate()[0].split()]
+        assert min(ready) == 2, ready
 
     def uninstall(self) -> None:
         self.helm("uninstall", NAME, "--wait", "--timeout", "5m")

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Any
 from tests.e2e.gateway import CLIENT_PORT, JUDGE
 from tests.e2e.patience import eventually
 from tests.kubernetes.control_plane import PATIENCE, flags, program
-from tests.pods.cluster import FULL, CommandError
+from tests.pods.cluster import FULL, CommandError, run
 from tests.pods.objects import PLACE, PORT, TOKEN
 from tests.pods.witness import POD
 
@@ -36,7 +36,7 @@ class Tenant:
         store = f"https://{FULL}.{self._release.namespace}.svc:{CLIENT_PORT}"
         papers = {"cafile": "ca.crt", "certfile": f"{JUDGE}.crt", "keyfile": f"{JUDGE}.key"}
         words = flags(Path(PLACE), PORT, store) + [f"--etcd-{of}=/witness/papers/{name}" for of, name in papers.items()]
-        self._shell(f"mkdir {PLACE} && cp /witness/papers/{JUDGE}.key {PLACE}/accounts.key")
+        self._shell(f"mkdir {PLACE} && echo '{run('openssl', 'genrsa', '2048')}' >{PLACE}/accounts.key")
         self._shell(f"echo {TOKEN},person,1,system:masters >{PLACE}/tokens.csv")
         self._release.kubectl("cp", str(Path(program()).resolve()), f"{POD}:{PLACE}/kube-apiserver")
         self._shell(f"chmod +x {PLACE}/kube-apiserver; {PLACE}/kube-apiserver {shlex.join(words)} >{PLACE}/log 2>&1 &")

@@ -1,6 +1,6 @@
 """The chart on a whole cluster, from its installation on: pods, claims, sizes and settings change under load.
 
-No test knows more of the cluster than KUBECONFIG says. Nothing is asserted of the numbers in the log.
+No test knows more of the cluster than KUBECONFIG says.
 """
 
 from __future__ import annotations
@@ -31,6 +31,8 @@ if TYPE_CHECKING:
 log = logging.getLogger(__name__)
 
 MINUTE = 60.0
+ELECTIONS = 10.0
+"""Seconds that a crowded machine may cost the load by itself."""
 AWAY = 150.0
 """Seconds without an API server: above every patience that an agent has with it."""
 
@@ -169,11 +171,29 @@ def test_another_size_by_helm_restarts_no_pod(release: Release, witness: Witness
 def test_another_configuration_restarts_one_pod_at_a_time(release: Release, witness: Witness) -> None:
     release.healthy(3)
     before, since = release.uids(), witness.flowing()
-    release.upgrade(config__log={"level": "debug"})
-    release.rolled()
+    with release.one_at_a_time():
+        release.upgrade(config__log={"level": "debug"})
+        release.rolled()
     release.healthy(3)
     assert not set(release.uids().values()) & set(before.values())
     kept(release, witness, since, "all pods replaced in turn")
+
+
+def test_no_update_begins_while_the_quorum_can_spare_nobody(release: Release) -> None:
+    release.healthy(3)
+    nodes = release.nodes()
+    try:
+        release.kubectl("cordon", *nodes)
+        release.kubectl("delete", "pod", pod(0))
+        eventually(lambda: release.placed().get(pod(0)) == "", 60, "it finds no node", pause=1.0)
+
+        with pytest.raises(CommandError, match="2 of 3 members are ready"):
+            release.upgrade()
+        release.upgrade(updateStrategy__type="OnDelete")
+    finally:
+        release.kubectl("uncordon", *nodes)
+    release.healthy(3)
+    release.upgrade(updateStrategy__type="RollingUpdate")
 
 
 def test_a_drained_node_gives_up_its_members_one_after_the_other(release: Release, witness: Witness) -> None:
@@ -184,8 +204,9 @@ def test_a_drained_node_gives_up_its_members_one_after_the_other(release: Releas
     since = witness.flowing()
     ours = f"--pod-selector=app.kubernetes.io/instance={NAME}"
     try:
-        release.kubectl("drain", node, ours, "--delete-emptydir-data", "--timeout=10m", timeout=620)
-        release.healthy(3)
+        with release.one_at_a_time():
+            release.kubectl("drain", node, ours, "--delete-emptydir-data", "--timeout=10m", timeout=620)
+            release.healthy(3)
         assert node not in release.placed().values()
     finally:
         release.kubectl("uncordon", node)
@@ -225,6 +246,7 @@ def test_etcd_serves_while_the_api_server_is_away(release: Release, witness: Wit
         subprocess.run(start, shell=True, check=True, timeout=300)  # noqa: S602
     release.healthy(3)
     assert release.uids() == before
+    assert witness.gap(since) < ELECTIONS
     kept(release, witness, since, "no API server")
 
 
@@ -246,8 +268,9 @@ def test_another_etcd_is_rolled_out_member_by_member(release: Release, witness: 
         pytest.skip("NEXT_IMAGE names no image with another etcd")
     release.healthy(3)
     (before,), since = release.versions(), witness.flowing()
-    release.upgrade(**image_values(later))
-    release.rolled()
+    with release.one_at_a_time():
+        release.upgrade(**image_values(later))
+        release.rolled()
     release.healthy(3)
     (after,) = release.versions()
     assert after != before

@@ -27,6 +27,9 @@ def test_a_plain_statefulset_is_taken_over_pod_by_pod_and_then_learns_tls(namesp
     plain.rolled()
 
     release, witness = take_over(plain)
+    for size in (4, 3):  # its claim stays, and nobody may wait for it
+        release.scale(size)
+        release.healthy(size)
     since = witness.flowing()
     both = {"client-transport-security": {"clear-text": True}}
     release.upgrade(config__etcd=both, networkPolicy__enabled=True)

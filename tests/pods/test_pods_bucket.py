@@ -10,6 +10,7 @@ import asyncio
 import base64
 import json
 import os
+import re
 import socket
 from typing import TYPE_CHECKING
 
@@ -17,7 +18,7 @@ import pytest
 
 from tests import aws
 from tests.e2e.patience import eventually
-from tests.pods.cluster import FULL, Release, pod
+from tests.pods.cluster import FULL, CommandError, Release, pod, run
 from tests.pods.plain import Plain
 
 if TYPE_CHECKING:
@@ -84,3 +85,32 @@ def test_an_uninstalled_release_leaves_its_last_write_in_the_bucket(release: Rel
 
     release.healthy(3)
     assert release.etcdctl(2, "get", "last", "--print-value-only").strip() == "1"
+
+
+def refusal(release: Release) -> re.Match[str] | None:
+    """Whose the bucket is, and who has found it."""
+    try:
+        return re.search(r"belongs to ([\w/-]+), this group is ([\w/-]+)", release.kubectl("logs", pod(0)))
+    except CommandError:
+        return None
+
+
+def test_a_namespace_that_is_made_anew_gets_the_bucket_when_a_person_says_so(
+    release: Release, server: aws.Server, bucket: str
+) -> None:
+    """As docs/kubernetes.md says."""
+    release.etcdctl(0, "put", "moved", "1")
+    release.uninstall()
+    eventually(lambda: not release.pods(), 300, "no member is left", pause=1.0)
+    run("kubectl", "delete", "namespace", release.namespace, timeout=400)
+    run("kubectl", "create", "namespace", release.namespace)
+    release.install()
+    old, new = eventually(lambda: refusal(release), 90, "it is refused", explain=release.picture, pause=1.0).groups()
+
+    record = {"Bucket": bucket, "Key": "etcd/cluster.json"}
+    held = asyncio.run(server.ask("get_object", **record))["Body"].read()
+    asyncio.run(server.ask("put_object", **record, Body=held.replace(old.encode(), new.encode())))
+    release.kubectl("delete", "pod", "--all")
+
+    release.healthy(3)
+    assert release.etcdctl(2, "get", "moved", "--print-value-only").strip() == "1"

@@ -33,7 +33,9 @@ def test_the_odd_one_is_replaced_and_a_sound_one_takes_a_snapshot_at_once() -> N
         odd = followers(stage)[0]
         member, before = alter(odd), {*stage.snapshots}
 
-        await stage.until(lambda _: member not in serving(stage).members, MAINTENANCE.compare_interval + LONG, "it is removed")
+        await stage.until(
+            lambda _: member not in serving(stage).members, MAINTENANCE.compare_interval + LONG, "it is removed"
+        )
         await stage.until(healthy("abc"), WELL, "well")
         await stage.for_seconds(LONG)
 

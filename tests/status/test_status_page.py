@@ -290,6 +290,12 @@ def test_each_instance_has_a_row_with_what_its_agent_says_or_why_it_does_not() -
     ]
 
 
+def test_a_provider_that_only_guesses_counts_as_unknown() -> None:
+    group = healthy().group
+    assert isinstance(group, Known)
+    assert page_of(healthy(group=Known(replace(group.value, partial="403")))).unknown == {"provider": "403"}
+
+
 def test_only_what_was_asked_for_and_not_had_is_called_unknown() -> None:
     assert page_of().unknown == {}
     blind = healthy(

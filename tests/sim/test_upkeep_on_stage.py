@@ -1,0 +1,109 @@
+"""Full databases, slow disks, spoilt snapshots and strangers, with everything else that an agent does going on."""
+
+from __future__ import annotations
+
+import random
+from typing import TYPE_CHECKING
+
+import pytest
+
+from eco.core.model import Presence
+from eco.errors import Refused
+from eco.sim.stage import healthy
+from eco.sim.strangers import pester
+from tests.sim.stories import LONG, WELL, followers, founded, leader, serving, told, wipe
+
+if TYPE_CHECKING:
+    from eco.sim.stage import Stage
+
+
+@pytest.mark.parametrize("names", ["a", "abc"])
+def test_a_database_that_runs_full_again_and_again_gets_room_each_time(names: str) -> None:
+    async def story(stage: Stage) -> None:
+        cluster = serving(stage)
+        for _ in range(6):
+            await stage.for_seconds(30)
+            cluster.fill()
+            await stage.until(lambda _: bool(cluster.full), 10, "NOSPACE is raised")
+
+            await stage.until(healthy(names), 150 * len(names), "it takes writes again")
+
+    told(names, story)
+
+
+def test_who_is_to_leave_while_its_database_is_rewritten_starts_no_etcd_on_that() -> None:
+    async def story(stage: Stage) -> None:
+        await stage.for_seconds(30)
+        (leaves,), stays = followers(stage), leader(stage)
+        leaves.defragment()
+        await stage.until(lambda _: leaves.process is None, WELL, "it is rewritten")
+
+        leaves.presence, stage.provider.desired = Presence.LEAVING, 1
+
+        await stage.until(healthy(stays.name), WELL, "it is removed")
+
+    told("ab", story)
+
+
+def test_a_node_without_quorum_promises_no_defragmentation() -> None:
+    async def story(stage: Stage) -> None:
+        stage.machines["b"].lose_power()
+        await stage.for_seconds(30)
+
+        assert (agent := stage.machines["a"].agent)
+        with pytest.raises(Refused, match="does not serve"):
+            agent.loop.ask_to_defragment()
+
+    told("ab", story)
+
+
+def test_a_leader_with_a_slow_disk_hands_over() -> None:
+    async def story(stage: Stage) -> None:
+        slow = leader(stage)
+
+        slow.volume.sync = 2.0
+
+        await stage.until(lambda _: leader(stage) is not slow, 60, "another leads")
+
+    told("abc", story)
+
+
+def test_a_snapshot_that_is_garbled_on_its_way_is_not_stored() -> None:
+    async def story(stage: Stage) -> None:
+        await stage.until(lambda _: bool(stage.snapshots), WELL, "backed up")
+        stage.machines["a"].garbles = True
+
+        await stage.for_seconds(LONG)
+
+        assert len(stage.snapshots) == 1
+        stage.machines["a"].garbles = False
+        await stage.until(lambda _: len(stage.snapshots) > 1, WELL, "backed up again")
+
+    told("a", story, snapshots_every=60)
+
+
+def test_a_snapshot_with_one_wrong_bit_is_not_restored() -> None:
+    async def story(stage: Stage) -> None:
+        await stage.until(lambda _: len(stage.snapshots) == 2, WELL, "backed up twice")
+        older, newer = sorted(stage.snapshots)
+
+        stage.rot(newer)
+        wipe(stage.machines["a"])
+
+        await stage.until(founded(2), WELL, "recovered")
+        assert stage.judge.charters[2].source == older
+
+    told("a", story, snapshots_every=60, loses=True)
+
+
+def test_a_stranger_gets_nothing_done_and_costs_little() -> None:
+    async def story(stage: Stage) -> None:
+        assert (agent := stage.machines["a"].agent)
+        looks = agent.looks
+
+        for seed in range(6):
+            await pester(agent, random.Random(seed))
+
+        assert agent.looks - looks > 100, "it was heard"
+
+    told("abc", story)
