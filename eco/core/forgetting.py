@@ -75,13 +75,19 @@ def _may_start(view: View, voters: tuple[Voter, ...], *, early: bool) -> bool:
 def _is_early(view: View, voters: tuple[Voter, ...], lacking: list[Voter]) -> bool:
     """Whether I am none of those that lack something, or one of the first of them: fewer than elect a leader.
 
-    Who runs comes first. Where two sets may be in force, they have to choose the same: an odd one prefers who is in
+    Who runs comes first, and who was set back last: a peer that has not heard of a loss yet leaves those out, and may
+    be starting this moment.
+
+    Where two sets may be in force, they have to choose the same: an odd one prefers who is in
     both, and an even one, which may have room for one more than the odd one beside it, who is only in this.
     """
     runs = {r.member_id for r in _peers(view) if r.holding is Holding.RUNNING}
     both, even = set.intersection(*({v.member_id for v in each} for each in _voter_sets(view))), len(voters) % 2 == 0
-    ranked = sorted(lacking, key=lambda v: (v.member_id not in runs, (v.member_id in both) is even, v.name))
-    names = [v.name for v in ranked]
+
+    def rank(v: Voter) -> tuple[bool, bool, bool, str]:
+        return v.member_id not in runs, v.member_id in view.reverted, (v.member_id in both) is even, v.name
+
+    names = [v.name for v in sorted(lacking, key=rank)]
     return view.o.me in names[: majority(len(voters)) - 1] or view.o.me not in names
 
 

@@ -10,6 +10,13 @@ UPKEEP = "tests/sim/test_upkeep_on_stage.py::test_"
 
 FOUND = (
     mutant(
+        "found: an image and one that was off each take themselves for the first to start",
+        "eco/core/forgetting.py",
+        "not in runs, v.member_id in view.reverted,",
+        "not in runs, False,",
+        "tests/sim/test_images_of_all_ages.py::test_who_was_off_and_an_image_wait_for_no_damaged_disk",
+    ),
+    mutant(
         "found: who leaves starts etcd on a database that is being rewritten",
         "eco/core/stopping.py",
         "if view.o.upkeep.rewriting:",

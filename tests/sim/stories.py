@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import os
 from typing import TYPE_CHECKING
 
 from eco.core.model import Order
@@ -18,8 +19,8 @@ if TYPE_CHECKING:
 
     Story = Callable[[Stage], Coroutine[object, object, None]]
 
-SEED = 1
-"""Any other will do."""
+SEED = int(os.environ.get("ECO_STORY_SEED", "1"))
+"""Another gives the same stories in another order of events."""
 BORN, WELL = 60.0, 600.0
 """Seconds in which a cluster is born, and in which it is well again when all else is."""
 LONG = 200.0

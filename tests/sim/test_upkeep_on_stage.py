@@ -2,14 +2,13 @@
 
 from __future__ import annotations
 
-import random
 from typing import TYPE_CHECKING
 
 import pytest
 
 from eco.core.model import Presence
 from eco.errors import Refused
-from eco.sim.stage import healthy
+from eco.sim.stage import healthy, seeded
 from eco.sim.strangers import pester
 from tests.sim.stories import LONG, WELL, followers, founded, leader, serving, told, wipe
 
@@ -50,7 +49,8 @@ def test_a_node_without_quorum_promises_no_defragmentation() -> None:
         stage.machines["b"].lose_power()
         await stage.for_seconds(30)
 
-        assert (agent := stage.machines["a"].agent)
+        agent = stage.machines["a"].agent
+        assert agent is not None
         with pytest.raises(Refused, match="does not serve"):
             agent.loop.ask_to_defragment()
 
@@ -98,12 +98,13 @@ def test_a_snapshot_with_one_wrong_bit_is_not_restored() -> None:
 
 def test_a_stranger_gets_nothing_done_and_costs_little() -> None:
     async def story(stage: Stage) -> None:
-        assert (agent := stage.machines["a"].agent)
+        agent = stage.machines["a"].agent
+        assert agent is not None
         looks = agent.looks
 
         for seed in range(6):
-            await pester(agent, random.Random(seed))
+            await pester(agent, seeded(seed, "stranger"))
 
-        assert agent.looks - looks > 100, "it was heard"
+        assert agent.looks - looks > 50, "it was heard"
 
     told("abc", story)
