@@ -141,14 +141,14 @@ class Result:
 
 def summary(figures: Sequence[float]) -> dict[str, float]:
     """What is told of many figures."""
-    ninth = statistics.quantiles(figures, n=10, method="inclusive")[-1] if len(figures) > 1 else figures[0]
-    told = {"median": statistics.median(figures), "min": min(figures), "max": max(figures), "p90": ninth}
+    high = statistics.quantiles(figures, n=100, method="inclusive")[-1] if len(figures) > 1 else figures[0]
+    told = {"median": statistics.median(figures), "min": min(figures), "max": max(figures), "p99": high}
     return {name: round(value, 4) for name, value in told.items()}
 
 
 def table(results: Iterable[Result]) -> str:
     """The figures for people, and below each duel what else was noted."""
-    lines = [f"{'':4}{'':26}{'n':>4}{'median':>10}{'min':>10}{'max':>10}{'p90':>10}   ratio  bar"]
+    lines = [f"{'':4}{'':26}{'n':>4}{'median':>10}{'min':>10}{'max':>10}{'p99':>10}   ratio  bar"]
     for result in results:
         (eco, peer), kind = result.medians, result.kind
         ratio = f"{eco / peer:8.2f}" if peer else f"{'':8}"
@@ -161,5 +161,5 @@ def table(results: Iterable[Result]) -> str:
 
 def _row(row: str, name: str, figures: Sequence[float]) -> str:
     told = summary(figures)
-    cells = "".join(f"{told[key]:10.3f}" for key in ("median", "min", "max", "p90"))
+    cells = "".join(f"{told[key]:10.3f}" for key in ("median", "min", "max", "p99"))
     return f"{row:4}{name:26}{len(figures):4}{cells}"

@@ -204,7 +204,7 @@ class SnapshotConfig:
     """The same for weeks, which begin on Mondays."""
     final_timeout: float = key(Duration("s", 1.0, DAY), MINUTE)
     """Seconds that the last node to stop may take for its final snapshot. Whoever stops eco should wait twice as long,
-    and a minute more."""
+    and a minute more (systemd: TimeoutStopSec, five minutes as packaged)."""
     encryption: EncryptionConfig = section(EncryptionConfig)
     """Encryption of snapshots before they leave this machine."""
     settings: Mapping[str, Plain] = rest()

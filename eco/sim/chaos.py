@@ -17,7 +17,9 @@ from msgspec.structs import replace
 from eco.core.decision import Situation
 from eco.core.model import Order, Presence
 from eco.core.policy import Policy
+from eco.core.quorum import majority
 from eco.errors import Corrupt, Refused, Unavailable
+from eco.sim.agent import MAINTENANCE
 from eco.sim.faults import FAULTS
 from eco.sim.stage import Stage, healthy, serving
 from eco.sim.trace import Violation
@@ -38,6 +40,8 @@ OPERATOR = 250.0
 """Seconds for which a person waits and looks before he says something."""
 LASTS = (2.0, 12.0, 40.0, 40.0, 200.0, 600.0)
 GAPS = (0.0, 0.0, 3.0, 15.0, 60.0, 200.0)
+LATER = (0.0, 60.0, 200.0, 300.0)
+"""Seconds between the further faults of a play that never heals."""
 
 
 class Fault(Struct, frozen=True):
@@ -90,16 +94,17 @@ def drawn(seed: int) -> Plan:
     dice = random.Random(f"plan of {seed}")  # noqa: S311 - reproducible, not secret
     kinds = dice.sample([*FAULTS, "ruin", "ruin"], dice.randrange(3, 10))
     at, faults = 20.0 + dice.choice(GAPS), []
-    for _ in range(dice.randrange(5, 14)):
+    healing, least = dice.random() < 0.8, dice.randrange(5, 14)  # noqa: PLR2004 - mostly
+    while len(faults) < least or (not healing and at < LENGTH):
         faults.append(Fault(at, dice.choice(kinds), dice.randrange(1 << 30), dice.choice(LASTS)))
-        at += dice.choice(GAPS)
+        at += dice.choice(GAPS if len(faults) < least else LATER)
     return Plan(
         seed,
         dice.choice(("a", "ab", "abc", "abc", "abc", "abc", "abcd", "abcde")),
         Policy(recovery_waits=dice.random() < 0.7),  # noqa: PLR2004 - mostly
         tuple(faults),
         dice.choice((60.0, 300.0, 1800.0)),
-        dice.random() < 0.8,  # noqa: PLR2004 - mostly
+        healing,
     )
 
 
@@ -263,6 +268,7 @@ class Chaos:
                     self.say_lost()
         await stage.until(self._ended, DEADLINE, "well again")
         await stage.for_seconds(5.0)
+        await stage.until(_looked_after, DEADLINE + MAINTENANCE.compare_interval, "backed up, and alike", every=5.0)
 
     def _ended(self, stage: Stage) -> bool:
         staying = [name for name, m in stage.machines.items() if m.presence.value == "present"]
@@ -272,7 +278,7 @@ class Chaos:
         """Nothing is left on any disk, and no snapshot that is sound; and that is what the agents say."""
         judge = self.stage.judge
         logs = [one for v in self.stage.volumes() for one in judge.logs("", v)]
-        sound = [key for key in self.stage.snapshots if key not in self.stage.rotten]
+        sound = self.stage.sound_snapshots()
         said = [m.agent.decision for m in self.stage.machines.values() if m.agent is not None]
         told = any(
             d is not None and (d.situation is Situation.BEREFT or d.because.startswith("nothing is left")) for d in said
@@ -303,6 +309,18 @@ class Chaos:
         stage.trace.add("-", "fault", f"an operator says that {', '.join(sorted({name for name, _ in lost}))} are lost")
         order = Order(max(judge.charters) + 1, 0, stage.draw(), "op", "", lost)
         stage.loop.create_task(_give(agent, order), context=agent.life.context)
+
+
+def _looked_after(stage: Stage) -> bool:
+    """Whether what serves holds the same data, and has a snapshot of this interval. Where no majority can name one
+    odd member, that is for a person."""
+    cluster = next((each for each in stage.clusters.values() if each.leads() is not None), None)
+    if cluster is None or not stage.snapshots_every:
+        return True
+    if altered := sum(process.files.altered for process in cluster.running.values()):
+        return altered > 1 or len(cluster.members) == majority(len(cluster.members))
+    ours = [each.at for each in stage.judge.stored.values() if each.snapshot.generation == cluster.generation]
+    return any(stage.loop.time() - at <= stage.snapshots_every for at in ours)
 
 
 async def _give(agent: Agent, order: Order) -> None:

@@ -80,7 +80,7 @@ class Volume:
 
     def mend(self) -> None:
         """It is well."""
-        self.trouble, self.unwritable, self.room, self.sync = "", False, ROOM, SYNC
+        self.trouble, self.unwritable, self.room = "", False, ROOM
 
 
 class Host(Protocol):

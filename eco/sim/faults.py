@@ -11,9 +11,8 @@ from typing import TYPE_CHECKING, TypeAlias
 
 from eco.core.model import Exit, Presence
 from eco.etcd.install import Version
-from eco.sim.disk import Volume
+from eco.sim.disk import SYNC, Volume
 from eco.sim.strangers import pester
-from eco.snapshots.naming import manifest_key
 
 if TYPE_CHECKING:
     import random
@@ -239,9 +238,9 @@ def garble(chaos: Chaos, machine: Machine, dice: random.Random, lasts: float) ->
 
 
 def slow_disk(chaos: Chaos, machine: Machine, dice: random.Random, lasts: float) -> None:
-    """Let every sync take long."""
+    """Let etcd tell of syncs that take long."""
     machine.volume.sync = dice.choice((0.2, 1.0, 5.0))
-    chaos.later(lasts, machine.volume.mend)
+    chaos.later(lasts, partial(setattr, machine.volume, "sync", SYNC))
 
 
 def late(chaos: Chaos, machine: Machine, dice: random.Random, lasts: float) -> None:
@@ -412,7 +411,6 @@ def corrupt_record(chaos: Chaos, machine: Machine, dice: random.Random, lasts: f
     del machine
     store = chaos.stage.store
     key = dice.choice([each for each in sorted(store.objects) if store.objects[each]] or [""])
-    chaos.stage.rotten |= {each for each in chaos.stage.judge.stored if key.endswith((each, manifest_key(each)))}
     store.corrupt.add(key)
     chaos.disturb_all(f"{key} reads as nonsense")
     chaos.later(lasts, lambda: store.corrupt.discard(key))

@@ -41,9 +41,10 @@ JOURNALED = {
     "swap.aside.member": ("Swap",),
     "swap.in": ("Swap",),
     "forfeit.stamp": ("Forfeit",),
+    "member.remove": ("RemoveMember",),
     "discard.stamp": ("Release",),
 }
-"""Disk effects that destroy, or bind, and the steps that the journal has to hold before them."""
+"""Effects that destroy, or bind, and the steps that the journal has to hold before them."""
 
 Reach = list[tuple[str, "Entry"]]
 """Logs on the disks of machines, by their names."""
@@ -197,6 +198,7 @@ class Judge:
 
     def removes(self, machine: Machine, cluster: Cluster, member: str) -> None:
         """A member is to be removed."""
+        self.effect(machine, "member.remove")
         if member not in cluster.voters():
             return
         rest = {i for i in cluster.voters() if i != member}
@@ -290,12 +292,13 @@ class Judge:
         kept = cluster.committed.writes() if cluster is not None else set()
         missing = set(self.ledger) - kept
         self.lost += len(missing)
-        for write in missing:
-            del self.ledger[write]
+        revisions = [self.ledger.pop(write) for write in missing]
         if not missing or self.obeying:
             return
         if charter.loss is None and charter.origin is not Origin.NOTHING:
             self.violated(f"I2: {len(missing)} writes are lost, and charter {charter.number} does not say so")
+        if charter.loss is not None and min(revisions) <= charter.loss.revision:
+            self.violated(f"I2: revision {min(revisions)} is lost, and charter {charter.number} calls it kept")
         missing -= self.torn
         founder = self._stage.machines.get(charter.by)
         if founder is None or not missing:
@@ -314,8 +317,7 @@ class Judge:
     def _sound_snapshots(self) -> list[str]:
         """The snapshots that were there, and whole, for a while."""
         now = self._stage.loop.time()
-        there = [key for key in self._stage.snapshots if now - self.stored[key].at > STEADY]
-        return [key for key in there if key not in self._stage.rotten]
+        return [key for key in self._stage.sound_snapshots() if now - self.stored[key].at > STEADY]
 
     def _reach(self, founder: Machine) -> Reach:
         """What can be read on machines that the founder has heard for a while."""
@@ -365,6 +367,13 @@ class Judge:
             self.violated(f"I7: {snapshot.key} is not what its manifest says")
         self._stage.trace.add(who, "effect", f"a snapshot of revision {log.revision} is stored")
         self.stored[snapshot.key] = Stored(snapshot, log, self._stage.loop.time())
+
+    def deletes(self, who: str, where: str) -> None:
+        """An object is to be deleted: no part of the one snapshot that holds the most (I6)."""
+        there = {key: (s.generation, s.term, s.consistent_index) for key, s in self._stage.snapshots.items()}
+        best = [key for key, rank in there.items() if rank == max(there.values())]
+        if len(best) == 1 and where.endswith((best[0], naming.manifest_key(best[0]))):
+            self.violated(f"I6: {who} deletes {best[0]}, the newest snapshot")
 
     def restores(self, machine: Machine, database: Path) -> Entry:
         """A cluster is to be made of this file; the log that is applied in it."""

@@ -160,7 +160,7 @@ class Machine:
         path = self.side_path(0) / "snap" / "db"
         if files is not None and files.applied is not None:
             path.parent.mkdir()
-            path.write_bytes(self.stage.database(files.applied))
+            path.write_bytes(self.stage.new_database(files.applied))
         return path.parent.parent
 
     def destroyed(self, what: str, files: Files) -> None:

@@ -274,7 +274,7 @@ class StageEtcd(Port):
         await self._travel()
         if not self._stage.network.both(self._me, process.machine) or cluster.up(process.files.member) is not process:
             await self._silence(ONE_ANSWER)
-        database = self._stage.database(applied)
+        database = self._stage.new_database(applied)
         yield flipped(database) if self._machine.garbles else database
         await asyncio.sleep(self._stage.rng.uniform(0.2, 5.0))
         yield hashlib.sha256(database).digest()
@@ -453,7 +453,7 @@ class StageTools(Port):
             self._stage.judge.torn |= {log.write}
             dropped, because, log = (log.index, log.index), "the last entry could not be kept", log.before
         db = into / "db"
-        _write(db, self._stage.database(log))
+        _write(db, self._stage.new_database(log))
         return Extracted(db, How.WHOLE, files.log.term, files.log.index, log.index, dropped, because)
 
     async def restore(self, db: Path, into: Path, job: Job, *, lossy: bool, progress: Progress) -> Restored:

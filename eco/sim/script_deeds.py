@@ -84,7 +84,8 @@ class Deeds:
         }
         number, lost = max(judge.charters, default=0) + 1, tuple(sorted(voters))
         order = Order(number, 0, self._stage.draw(), "a person", "", lost, accept_data_loss=word.accept_data_loss)
-        judge.obeying = True
+        there = {held for volume in self._stage.volumes() for held in volume.holds()}
+        judge.obeying |= word.accept_data_loss or any(incarnation in there for _, incarnation in lost)
         self._stage.trace.add("-", "fault", str(word))
         await self._agents()[0].world.registry.order(order)
 

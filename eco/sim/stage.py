@@ -122,7 +122,7 @@ class Stage:
         self.trace = Trace(self.loop.time)
         self.judge = Judge(self)
         self.network = Network()
-        self.store = Objects(dice(seed, "store"), self.judge.written, self.context)
+        self.store = Objects(dice(seed, "store"), self.judge.written, self.context, self.judge.deletes)
         self.provider = Provider(self)
         self.etcd = Version(3, 6, 14)
         """The version that machines find when their agents begin."""
@@ -130,8 +130,6 @@ class Stage:
         self.away: dict[str, Volume] = {}
         """Volumes of machines that are not there, and may come back."""
         self.clusters: dict[Id, Cluster] = {}
-        self.rotten: set[str] = set()
-        """Snapshots that are, or have been read as, something else than was stored."""
         self.entries: dict[bytes, Entry] = {}
         """Every database that there was, and the log that is applied in it."""
         self.buried: list[Agent] = []
@@ -199,7 +197,7 @@ class Stage:
         return "\n".join((*agents, *clusters))
 
     def _after(self) -> None:
-        if len(self.trace.events) != self._events:
+        if len(self.trace.events) != self._events or self.fault is not None:
             self._events = len(self.trace.events)
             self.judge.check()
 
@@ -295,7 +293,7 @@ class Stage:
 
     # ------------------------------------------------------------ snapshots
 
-    def database(self, entry: Entry) -> bytes:
+    def new_database(self, entry: Entry) -> bytes:
         """A true one, like no other, that has applied this log."""
         content = database(entry.index, entry.revision, entry.term, str(len(self.entries)).encode())
         self.entries[content] = entry
@@ -307,14 +305,18 @@ class Stage:
         return {
             key: stored.snapshot
             for key, stored in self.judge.stored.items()
-            if all(f"{CLUSTER}/{part}" in self.store.objects for part in (key, manifest_key(key)))
+            if all(part in self.store.objects for part in _parts(key))
         }
+
+    def sound_snapshots(self) -> list[str]:
+        """The keys of those that nobody has a reason to pass over."""
+        return [key for key in self.snapshots if self.store.spoilt.isdisjoint(_parts(key))]
 
     def rot(self, key: str) -> None:
         """A bit flips in this snapshot, which can be unpacked and opened all the same."""
         objects, where = self.store.objects, f"{CLUSTER}/{key}"
         objects[where] = zstandard.compress(flipped(unpacked(objects[where])))
-        self.rotten.add(key)
+        self.store.spoilt.add(where)
 
     # ------------------------------------------------------------ etcd
 
@@ -470,6 +472,10 @@ class Stage:
     def _hears_leader(self, cluster: Cluster, process: Process) -> bool:
         lead = cluster.leads()
         return lead is not None and self.network.both(process.machine, lead.machine)
+
+
+def _parts(key: str) -> tuple[str, str]:
+    return f"{CLUSTER}/{key}", f"{CLUSTER}/{manifest_key(key)}"
 
 
 def healthy(names: Iterable[str]) -> Callable[[Stage], bool]:

@@ -32,6 +32,7 @@ class Objects:
     rng: random.Random
     written: Callable[[str, str, bytes], None]
     context: Context
+    deletes: Callable[[str, str], None] = lambda _who, _key: None
     objects: dict[str, bytes] = field(default_factory=dict)
     cut: set[str] = field(default_factory=set)
     denied: set[str] = field(default_factory=set)
@@ -40,6 +41,8 @@ class Objects:
     mute: bool = False
     delay: tuple[float, float] = (0.002, 0.03)
     corrupt: set[str] = field(default_factory=set)
+    spoilt: set[str] = field(default_factory=set)
+    """What is, or was once read as, something else than was stored."""
     once: bool = True
     """It honours create-if-absent."""
 
@@ -102,7 +105,10 @@ class StageStore:
     async def read(self, key: str) -> bytes | None:
         """As `Store.read`."""
         await self._answer()
-        return b"?" if key in self._objects.corrupt else self._objects.objects.get(key)
+        if key in self._objects.corrupt:
+            self._objects.spoilt.add(key)
+            return b"?"
+        return self._objects.objects.get(key)
 
     async def list(self, prefix: str) -> tuple[str, ...]:
         """As `Store.list`."""
@@ -129,6 +135,7 @@ class StageStore:
     async def delete(self, key: str) -> None:
         """As `Store.delete`."""
         await self._answer()
+        self._objects.deletes(self._me, key)
         self._objects.objects.pop(key, None)
 
     async def originals(self) -> tuple[tuple[str, int], ...]:

@@ -31,7 +31,7 @@ import yaml
 
 from tests.e2e.bystander import Bystander
 from tests.e2e.gateway import JUDGE, Etcd, Listed, NoAnswerError, connection, papers_of
-from tests.e2e.ledger import Ledger, Lineages
+from tests.e2e.ledger import Ledger, Lineages, SplitBrainError, VerdictError
 from tests.e2e.patience import eventually
 from tests.e2e.processes import etcd_binary, etcd_of, is_alive, is_stopped, naming, send
 from tests.e2e.split_brain import Recorder
@@ -68,7 +68,7 @@ CLOSED = re.compile(r"^panic: .*nil pointer dereference\n(?:.*\n){0,9}.*\.Unsafe
 """How etcd 3.6 ends when it is asked for its status at the very moment in which it closes its database to stop."""
 
 
-class PanicError(AssertionError):
+class PanicError(VerdictError):
     """A log holds a panic or a traceback that the scenario did not expect."""
 
 
@@ -713,7 +713,9 @@ class Fleet:
         """Every member is of the newest cluster, and holds the same at one revision."""
         nodes = self.serving()
         clusters = {node.name: node.etcd.standing().cluster_id for node in nodes}
-        assert set(clusters.values()) == {self.founded()[-1]["cluster_id"]}, f"the newest charter: {self.founded()[-1]}"
+        assert clusters, "somebody serves"
+        if set(clusters.values()) != {self.founded()[-1]["cluster_id"]}:
+            raise SplitBrainError(f"{clusters} serve, and the newest charter is {self.founded()[-1]}")
         revision = max(node.etcd.standing().revision for node in nodes)
         eventually(
             lambda: len({node.etcd.hash_at(revision) for node in nodes}) == 1,

@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Any
 import pytest
 
 from tests.e2e.harness import Fleet
+from tests.e2e.ledger import VerdictError
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Mapping
@@ -26,12 +27,14 @@ def has_failed(request: pytest.FixtureRequest) -> bool:
 
 
 def conclude(fleet: Fleet, *, failed: bool) -> None:
-    """Show the story of a failed test, else judge it and give back its disk; leave nothing running either way."""
+    """Judge it, and leave nothing running. Show the story of a failed test, else give back its disk."""
     if failed:
         print(fleet.story())  # noqa: T201 - pytest shows it with the failure
     try:
-        if not failed:
-            fleet.check_promises()
+        fleet.check_promises()
+    except Exception as fault:
+        if not failed or isinstance(fault, VerdictError):  # what seemed late may have been a split brain
+            raise
     finally:
         fleet.close()
     if not failed:

@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import logging
+import os
+import subprocess
 import sys
 from typing import TYPE_CHECKING
 
@@ -10,14 +12,14 @@ import pytest
 from msgspec.structs import replace
 
 from eco.sim.__main__ import main
-from eco.sim.chaos import Plan, Played, drawn, play, shrunk
+from eco.sim.chaos import LATER, LENGTH, Fault, Plan, Played, drawn, play, shrunk
 from eco.sim.faults import LABELS
 from eco.sim.judge import Judge
 from eco.sim.script import of_plan
 from eco.sim.script_reader import read
 from eco.sim.stage import Stage, healthy
 from eco.sim.trace import Violation
-from tests.sim.stories import WELL, followers, leader, serving, told
+from tests.sim.stories import WELL, followers, founded, leader, serving, told, wipe
 
 if TYPE_CHECKING:
     from eco.sim.machine import Machine
@@ -25,9 +27,10 @@ if TYPE_CHECKING:
 
 @pytest.mark.parametrize("seed", [2, 8])
 def test_the_same_seed_gives_the_same_trace(seed: int) -> None:
-    once, again = play(drawn(seed)), play(drawn(seed))
+    """Also in a process that orders its sets otherwise."""
+    once, replay = play(drawn(seed)), [sys.executable, "-m", "eco.sim", "--replay", str(seed)]
 
-    assert once == again
+    assert str(once) in subprocess.check_output(replay, env={**os.environ, "PYTHONHASHSEED": str(seed)}, text=True)
     assert once.seconds >= 1800
     assert once.acknowledged > 100
 
@@ -52,7 +55,36 @@ def test_another_seed_gives_another_trace() -> None:
 
 
 def test_generations_that_ended_soon_share_no_revision_with_the_next() -> None:
-    assert play(drawn(96)).founded > 2
+    async def story(stage: Stage) -> None:
+        await stage.until(lambda _: bool(stage.snapshots), WELL, "backed up")
+        stage.machines["a"].garbles = True  # it stays the only one
+        for number in (2, 3):
+            wipe(stage.machines["a"])
+            await stage.until(founded(number), WELL, "restored")
+            await stage.for_seconds(20)
+
+    told("a", story, loses=True)
+
+
+def test_a_play_that_does_not_heal_has_faults_to_its_end() -> None:
+    ends = [plan.faults[-1].at for plan in map(drawn, range(200)) if not plan.healing]
+    assert min(ends) >= LENGTH - max(LATER)
+
+
+def test_what_fails_on_a_quiet_stage_fails_the_play() -> None:
+    async def story(stage: Stage) -> None:
+        await stage.for_seconds(60)
+        stage.later(1, lambda: stage.rot("no snapshot"))
+        await stage.for_seconds(2)
+
+    with pytest.raises(Violation, match="crashed"):
+        told("a", story)
+
+
+@pytest.mark.parametrize("fault", ["alter", "garble"])
+def test_a_play_that_heals_ends_alike_and_backed_up(fault: str) -> None:
+    plan = replace(drawn(1), names="abc", faults=(Fault(200.0, fault, 1, 40.0),), snapshots_every=300.0, healing=True)
+    assert play(plan).lost == 0
 
 
 def test_a_failing_plan_is_shrunk_to_the_faults_that_it_needs() -> None:
