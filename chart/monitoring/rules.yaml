@@ -59,7 +59,7 @@ groups:
           summary: "{{ $labels.job }} refuses writes: its database is full"
           runbook_url: https://github.com/Quentin-M/etcd-cloud-operator/blob/HEAD/docs/alerts/EcoDatabaseFull.md
       - alert: EcoCorrupt
-        expr: max by (namespace, job) (eco_etcd_alarm{alarm="CORRUPT"}) == 1
+        expr: max by (namespace, job) (eco_etcd_alarm{alarm="CORRUPT"} or min_over_time(eco_members_doubted[5m])) > 0
         labels: {severity: critical}
         annotations:
           summary: Members of {{ $labels.job }} hold different data
@@ -72,11 +72,13 @@ groups:
           summary: A certificate of {{ $labels.instance }} ({{ $labels.use }}) ends within a day, or has ended
           runbook_url: https://github.com/Quentin-M/etcd-cloud-operator/blob/HEAD/docs/alerts/EcoCertificateEnds.md
       - alert: EcoUnseen
-        expr: absent(eco_build_info)
+        expr: |-
+          (group by (namespace, job) (last_over_time(eco_build_info[6h])) unless group by (namespace, job) (eco_build_info))
+          or absent_over_time(eco_build_info[6h])
         for: 10m
         labels: {severity: critical}
         annotations:
-          summary: Prometheus sees no agent of eco at all
+          summary: Prometheus sees no agent of {{ or $labels.job "eco" }} at all
           description: None of the other alerts can fire meanwhile.
           runbook_url: https://github.com/Quentin-M/etcd-cloud-operator/blob/HEAD/docs/alerts/EcoUnseen.md
 
@@ -160,7 +162,7 @@ groups:
       - alert: EcoAlarm
         expr: |-
           eco_alarms > 0
-          unless on (namespace, job) ALERTS{alertname=~"Eco.+", alertname!="EcoAlarm", alertstate="firing"}
+          unless on (namespace, job) ALERTS{alertname=~"Eco.+", alertname!~"EcoAlarm|EcoClocksDiffer|EcoWritesLost", alertstate="firing"}
         for: 15m
         labels: {severity: warning}
         annotations:

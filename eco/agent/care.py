@@ -53,6 +53,8 @@ class Care:
         self._task: asyncio.Task[None] | None = None
         self._times = 0
         self._last = 0.0
+        self.trouble = ""
+        """Why the last rewriting failed; "" where it did not."""
 
     @property
     def facts(self) -> Upkeep:
@@ -85,10 +87,11 @@ class Care:
         began = self._now()
         try:
             await self._rewrite()
-            seconds = self._now() - began
+            seconds, self.trouble = self._now() - began, ""
             log.info("The database is rewritten, in %.1f s.", seconds, extra={"event": "database.rewritten"})
         except (Unavailable, Refused, Corrupt) as trouble:
-            log.warning("The database is as it was: %s.", str(trouble).rstrip("."), extra={"event": "database.kept"})
+            self.trouble = str(trouble).rstrip(".")
+            log.warning("The database is as it was: %s.", self.trouble, extra={"event": "database.kept"})
         finally:
             self.note(rewriting=False)
             self._ended()

@@ -47,6 +47,7 @@ class Comparing:
     _last: View | None = field(default=None, repr=False)
     _led: float | None = field(default=None, repr=False)
     _not_before: float = field(default=0.0, repr=False)
+    _corrupt: bool = field(default=False, repr=False)
     _woken: asyncio.Event = field(default_factory=asyncio.Event, repr=False)
 
     def seen(self, o: Observation) -> None:
@@ -57,6 +58,10 @@ class Comparing:
             self.care.note(suspects=tuple(sorted(doubted(view))), judges=False)
         if view.serving and not view.leading and disputed(view):
             self._not_before = 0.0  # should I come to lead, it is for me to settle
+        if view.serving:
+            if view.corrupt and not self._corrupt:
+                self._not_before = 0.0  # nobody can write until it is known who differs
+            self._corrupt = view.corrupt
         if self._due(view):
             self._woken.set()
 
@@ -90,7 +95,7 @@ class Comparing:
     def _due(self, view: View) -> bool:
         if not self.interval or len(view.voters) == 1 or self.now() < self._not_before:
             return False
-        if not view.o.upkeep.window and not disputed(view):
+        if not (view.o.upkeep.window or view.corrupt or disputed(view)):
             return False
         settled = self._led is not None and self.now() - self._led >= min(SETTLED, self.interval)
         alike = len({minor(version) for version in view.versions}) == 1

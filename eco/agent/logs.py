@@ -12,7 +12,7 @@ import sys
 from datetime import UTC, datetime
 
 LEVELS = {"debug": logging.DEBUG, "info": logging.INFO, "warn": logging.WARNING, "error": logging.ERROR}
-OURS = ("event", "situation", "step", "exit", "how", "key")
+OURS = ("event", "situation", "step", "exit", "how", "key", "outcome")
 """What an event may carry beside its sentence."""
 
 

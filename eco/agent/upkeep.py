@@ -70,7 +70,8 @@ class Chores:
 
     def told(self) -> tuple[str, ...]:
         """What a person should know."""
-        return self._alarms.told()
+        trouble = self._world.care.trouble
+        return *self._alarms.told(), *([f"the last defragmentation has failed: {trouble}"] if trouble else [])
 
     async def _syncs(self) -> tuple[float, float] | None:
         o = self._last

@@ -35,9 +35,9 @@ def main() -> int:
 
         return run(wanted, told)
     try:
-        from eco.cli.app import app  # noqa: PLC0415  # 100 ms of parser that `run` must not pay
+        from eco.cli.app import parser  # noqa: PLC0415  # 100 ms of parser that `run` must not pay
 
-        app(list(arguments), prog_name="eco")
+        parser()(list(arguments), prog_name="eco")
     except KeyboardInterrupt:  # before the parser is there to handle it
         return INTERRUPTED
     return 0

@@ -1,5 +1,6 @@
 """The commands in one parser: names, order and the help that stands above them."""
 
+from collections.abc import Callable
 from typing import Annotated
 
 import typer
@@ -25,6 +26,7 @@ from eco.cli.topping import top
 from eco.cli.upgrading import upgrade
 from eco.cli.watching import status
 
+HELP = ["--help", "-h"]
 NODE = "This node"
 CLUSTER = "The cluster"
 SETUP = "Setting up"
@@ -34,7 +36,7 @@ app = typer.Typer(
     no_args_is_help=True,
     rich_markup_mode="rich",
     pretty_exceptions_show_locals=False,
-    context_settings={"help_option_names": ["--help", "-h"]},
+    context_settings={"help_option_names": HELP},
 )
 
 
@@ -99,3 +101,18 @@ app.command("rehearse", rich_help_panel=CLUSTER)(rehearse)
 app.command("check-config", rich_help_panel=SETUP)(check_config)
 app.add_typer(etcd, name="etcd", rich_help_panel=SETUP)
 app.command("import", rich_help_panel=SETUP)(import_)
+
+
+def parser() -> Callable[..., object]:
+    """All commands, to be called with the arguments. A flag takes no value, so its help names no type."""
+    root = typer.main.get_command(app)
+    commands = [root]
+    for command in commands:
+        commands += getattr(command, "commands", {}).values()
+        for flag in (
+            each
+            for each in command.get_params(typer.Context(command, help_option_names=HELP))
+            if getattr(each, "is_flag", False)
+        ):
+            flag.metavar = ""
+    return root

@@ -48,7 +48,8 @@ def defragment(config: ConfigOption = DEFAULT, output: OutputOption = Output.TEX
     """Rewrite the database of this node's etcd without the room that is free in it.
 
     Its etcd is stopped for that, some seconds for each GiB, in its turn and while
-    all others serve. The agents do it by themselves when much is free; see
+    all others serve; a cluster of one or two takes no writes meanwhile.
+    The agents do it by themselves when much is free; see
     [bold]maintenance[/bold] in the configuration.
     """
     _ask("defragment", config, output)

@@ -105,6 +105,7 @@ class Answer(Struct, frozen=True):
     members: tuple[MemberLine, ...] = ()
     certificates: tuple[Certificate, ...] = ()
     authority: int = 0
+    suspects: tuple[str, ...] = ()
     lost: LossLine | None = None
 
     @property
@@ -193,8 +194,9 @@ def verdict(survey: Survey) -> tuple[bool, str]:
     if len(leaders) > 1:
         return False, "unhealthy: the nodes name different leaders; an election may be going on"
     refuses = refusing(alarm for answer in heard for alarm in answer.alarms)
-    whole = len(serving) >= wanted and not refuses
-    but = f", but take no writes ({refuses})" if refuses else ""
+    differ = any(line.id in answer.suspects for answer in serving for line in answer.members)
+    but = f", but take no writes ({refuses})" if refuses else ", but hold different data" if differ else ""
+    whole = len(serving) >= wanted and not but
     return whole, f"{'healthy' if whole else 'unhealthy'}: {len(serving)} of {wanted} nodes serve{but}"
 
 

@@ -74,8 +74,10 @@ def told(nodes: tuple[Node, ...], target: str, made: Plan) -> tuple[str, ...]:
         allow = f"`etcdctl downgrade enable {'.'.join(map(str, minor(version)))}.0`, then " if made.back else ""
         lines.append(f"{number}. {allow}etcd {version} on every node: eco etcd install --version {version}")
     lines += [
-        "At each, name the program in eco.etcd.binary and restart eco; etcd goes on meanwhile.",
+        "At each, name the program in eco.etcd.binary, and restart eco alone; etcd goes on meanwhile:",
+        "    systemctl kill --kill-whom=main --signal=KILL eco",
         f"Then the agents take a snapshot, and restart one etcd at a time: {listed([*made.order])}.",
+        "`systemctl restart` and a new pod change etcd at once instead: `eco snapshot save` first.",
         *(f"In the way: {hindrance}" for hindrance in made.hindrances),
     ]
     return tuple(lines)

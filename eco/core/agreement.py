@@ -82,8 +82,8 @@ def _outliers(comparison: Comparison, voters: frozenset[Id]) -> frozenset[Id]:
 
 def alarms(view: View) -> tuple[str, ...]:
     """What a person should know of the last comparison, or of an earlier one that still stands."""
-    names = disputed(view) if view.leading else []
-    stands = "is in doubt, and no snapshot is taken of it, until all voters can be compared again"
+    names = disputed(view) if view.serving else []
+    stands = "is in doubt, and no snapshot is taken of it, until all voters are found to agree"
     return _difference(view) or ((f"the data of {listed(names)} {stands}",) if names else ())
 
 

@@ -229,7 +229,8 @@ def alarms(view: View, memory: Memory, policy: Policy) -> list[str]:
 
 
 def successor(view: View) -> Member | None:
-    """The voter to hand leadership to: it answers, follows me, its agent lives and it stays."""
+    """The voter to hand leadership to: it answers, follows me, its agent lives and it stays. One that is paused
+    is the last choice: its agent would look after nobody."""
     mine = view.mine
     if mine is None:
         return None
@@ -239,7 +240,9 @@ def successor(view: View) -> Member | None:
         if m.id != mine.mine.member_id and m.id in view.healthy and m.id != mine.mine.leader and _stays(view, m)
     ]
     manned = [m for m in fit if view.name_of(m) in view.reports]
-    return next(iter(sorted(manned, key=lambda m: -_index(view, m)) or fit), None)
+    return next(
+        iter(sorted(manned, key=lambda m: (view.reports[view.name_of(m)].paused, -_index(view, m))) or fit), None
+    )
 
 
 def _stays(view: View, member: Member) -> bool:

@@ -66,10 +66,11 @@ def refused(view: View) -> str:
     return objection(then.etcd, now.etcd, filter(None, view.versions), view.downgrade) or view.cramped
 
 
-def unsaved(view: View, policy: Policy) -> bool:
-    """Whether my etcd is to be another version, and no snapshot is known that is young enough to go back to."""
+def unsaved(view: View, memory: Memory, policy: Policy) -> bool:
+    """Whether my etcd is to be another version, and no snapshot is known to go back to: a young one, of the time
+    since that is wanted."""
     upkeep = view.o.upkeep
-    fresh = upkeep.saved is not None and view.o.now - upkeep.saved < policy.upgrade_snapshot
+    fresh = upkeep.saved is not None and upkeep.saved > max(memory.setup_since, view.o.now - policy.upgrade_snapshot)
     return view.upgrading and upkeep.saves and not fresh
 
 
@@ -96,7 +97,7 @@ def asking(view: View, memory: Memory) -> list[str]:
 def obstacle(view: View, memory: Memory, policy: Policy) -> str:
     """Why nobody may be restarted now, as a clause; "" when nothing forbids it. In a full cluster, where it is done for
     room, nobody's writes are at stake, and members that are missing may never come."""
-    if view.full and not view.outdated:
+    if view.needs_room:
         awaited = [m for m in view.voters if m.id not in view.healthy and not is_missing(view, memory, policy, m)]
         silent = [view.name_of(member) for member in awaited]
         return f"{listed(silent)} serves" if silent else "" if view.serving else "my etcd serves"

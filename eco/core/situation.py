@@ -27,6 +27,8 @@ if TYPE_CHECKING:
 BEGIN_ANEW = "move the data directory away: this node begins anew then"
 """The way out, where data is of no use on its node."""
 
+NEW = "this node is new, or has lost its data"
+
 
 def leaving(view: View, memory: Memory, policy: Policy) -> str:
     """Scale-in, termination, or `eco leave`; but not before a recovery that may need what I hold, for a while."""
@@ -158,8 +160,8 @@ def catching_up(view: View, memory: Memory, policy: Policy) -> str:
     if recovery.due(view, memory, policy):
         return ""
     if view.mine is not None:
-        return "a learner, catching up" if view.mine.mine.is_learner and view.mine.mine.leader else ""
-    return "a learner, starting" if view.theirs and view.my_id in {m.id for m in view.learners} else ""
+        return f"a learner, catching up: {NEW}" if view.mine.mine.is_learner and view.mine.mine.leader else ""
+    return f"a learner, starting: {NEW}" if view.theirs and view.my_id in {m.id for m in view.learners} else ""
 
 
 def degraded(view: View, _memory: Memory, _policy: Policy) -> str:
@@ -283,7 +285,9 @@ def blind(view: View, _memory: Memory, _policy: Policy) -> str:
     begun = disk.stamp.started or disk.stamp.join is not None
     if disk.data is Data.ABSENT and view.holding is Holding.LATE and not begun:
         elsewhere = f"on volume {view.my_volume or 'unknown'}, not on the one recorded for me"
-        way_out = f"mount that one, correct etcd.data-dir, or say that it is lost: eco recover --lost {view.o.me}"
+        lost = f"say that it is lost: eco recover --lost {view.o.me}"
+        otherwise = "wait for this member to be replaced" if view.quorum_seen else lost
+        way_out = f"mount that one, correct etcd.data-dir, or {otherwise}"
         return f"this directory is empty, and {elsewhere}: {way_out}"
     return ""
 

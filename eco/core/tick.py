@@ -41,7 +41,7 @@ def tick(memory: Memory, o: Observation, policy: Policy) -> Decision:
     granted = ticket(view, remembered, policy)
     remembered = replace(remembered, ticket=granted, let_go=let_go(view, remembered, granted))
     turn = view.o.me == (granted if view.leading else view.leaders_ticket)
-    upgrades = remembered.renewing and turn and renewal.unsaved(view, policy)
+    upgrades = remembered.renewing and turn and renewal.unsaved(view, remembered, policy)
     remembered = replace(remembered, unsaved=upgrades or adrift.unsaved(view, remembered))
     row, because = classify(view, remembered, policy)
     if row.situation is not memory.situation:

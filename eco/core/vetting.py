@@ -43,10 +43,8 @@ from eco.core.steps import (
 from eco.core.view import LOST, Evidence, View
 
 if TYPE_CHECKING:
-    from collections.abc import Collection
-
     from eco.core.decision import Memory
-    from eco.core.model import Disk, Id, Member
+    from eco.core.model import Disk, Member
     from eco.core.policy import Policy
 
 
@@ -72,7 +70,7 @@ def vet(step: Step, view: View, memory: Memory, policy: Policy) -> str:  # noqa:
         case Start():
             return _start(step, view) or (f"I3: {memory.rival}" if memory.rival else "")
         case Restart():
-            return _renew(view, policy) if step.renews else _restart(view)
+            return _renew(view, memory, policy) if step.renews else _restart(view)
         case Rewrite():
             return _rewrite(view, memory, policy)
         case Stop():
@@ -198,7 +196,7 @@ def _differ(one: str, other: str) -> bool:
     return "" not in (one, other) and one != other
 
 
-def _renew(view: View, policy: Policy) -> str:
+def _renew(view: View, memory: Memory, policy: Policy) -> str:
     process, now = view.o.process, view.o.setup
     if not view.outdated or not isinstance(process, Running) or process.setup is None or isinstance(now, Unknown):
         return "I9: etcd is not known to run with other settings than it would get"
@@ -210,9 +208,9 @@ def _renew(view: View, policy: Policy) -> str:
         return f"I9: {view.cramped}"
     if process.setup.etcd != now.value.etcd and (refused := _unprepared(view, policy)):
         return refused
-    if view.learners or view.pending:
+    if not view.needs_room and (view.learners or view.pending):
         return "I5: no etcd is restarted for new settings while members come or go"
-    return _in_turn(view)
+    return _in_turn(view, memory, policy)
 
 
 def _unprepared(view: View, policy: Policy) -> str:
@@ -233,13 +231,13 @@ def _rewrite(view: View, memory: Memory, policy: Policy) -> str:
         return "I5: without this member there is no quorum, and clients could still write"
     if not view.full and (view.learners or view.pending):
         return "I5: no etcd is stopped for room while members come or go"
-    missing = {m.id for m in view.voters if _missing(view, memory, policy, m)} if view.full else set()
-    return _in_turn(view, missing)
+    return _in_turn(view, memory, policy)
 
 
-def _in_turn(view: View, missing: Collection[Id] = ()) -> str:
+def _in_turn(view: View, memory: Memory, policy: Policy) -> str:
     """What the stop of an etcd that serves, to start it again at once, has to meet."""
     voters = {m.id for m in view.voters}
+    missing = {m.id for m in view.voters if _missing(view, memory, policy, m)} if view.needs_room else set()
     if not view.serving or not voters <= view.healthy.union(missing):
         return "I5: no etcd is restarted in its turn unless every member serves"
     if len(voters) > 1 and (view.leading or view.leaders_ticket != view.o.me):

@@ -816,6 +816,11 @@ class View:
         """etcd refuses writes: somebody's database has its quota."""
         return self.mine is not None and any("NOSPACE" in error for error in self.mine.mine.errors)
 
+    @property
+    def needs_room(self) -> bool:
+        """Nobody can write, and a restart of my etcd would change nothing but its quota, if that."""
+        return self.full and set(self.outdated) <= {"quota-backend-bytes"}
+
     @cached_property
     def serving(self) -> bool:
         """I am a voter, a leader is known, and a linearizable read just worked."""

@@ -27,7 +27,7 @@ MOST = 5
 """Machines that a group may grow to."""
 LABELS = (
     *("stamp", "start", "child", "freeze", "restore", "side", "seal", "swap.begin", "swap.aside", "swap.in"),
-    *("swap.stamp", "swap.clear", "discard", "aside", "open", "join", "remember", "enrol", "forfeit"),
+    *("swap.stamp", "swap.clear", "discard", "aside", "open", "join", "remember", "enrol", "forfeit", "member"),
 )
 
 # ------------------------------------------------------------ processes

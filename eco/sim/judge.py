@@ -160,7 +160,7 @@ class Judge:
         lead, voters = cluster.leads(), cluster.voters()
         missing = [i for i in voters if lead is not None and not cluster.linked(lead, i)]
         steady = self._stage.loop.time() - self._stage.struck > STEADY
-        if missing and steady:
+        if missing and steady and not cluster.full:  # where nobody can write, the lost are not awaited
             self.violated(f"I9: {machine.name} restarts its etcd in its turn, while {missing} take no part")
         if lead is not None and lead.machine == machine.name and len(voters) > 1 and steady:
             self.violated(f"I9: {machine.name} restarts its etcd in its turn, while that leads")
@@ -198,7 +198,6 @@ class Judge:
 
     def removes(self, machine: Machine, cluster: Cluster, member: str) -> None:
         """A member is to be removed."""
-        self.effect(machine, "member.remove")
         if member not in cluster.voters():
             return
         rest = {i for i in cluster.voters() if i != member}

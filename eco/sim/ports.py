@@ -246,6 +246,7 @@ class StageEtcd(Port):
 
     async def remove(self, urls: Sequence[str], member: Id) -> None:
         """As `EtcdApi.remove`."""
+        self._machine.effect("member.remove")
         cluster, process = await self._changing(urls, f"remove {member}")
         self._stage.judge.removes(self._machine, cluster, member)
         cluster.remove(member)

@@ -409,7 +409,7 @@ class Stage:
         files = process.files
         if trouble or files.unstartable:
             refused = Exit.PORT_BUSY if trouble.endswith(NOT_MINE) else Exit.CRASHED
-            self.end_process(process, refused if trouble else Exit.DAMAGED, trouble or "its data is damaged")
+            self.end_process(process, refused if trouble else Exit.DAMAGED, trouble or "walpb: crc mismatch")
             return
         cluster = self.clusters[files.cluster]
         cluster.running[files.member] = process

@@ -13,6 +13,7 @@ from msgspec import Struct
 from msgspec.structs import replace
 
 from eco.core.decision import Situation
+from eco.core.model import Presence
 from eco.core.seeding import listed
 from eco.core.tick import CUT_OFF
 from eco.core.upkeep import refusing
@@ -57,7 +58,7 @@ WORDS: Mapping[str, tuple[Health, str]] = {
         Situation.RESEEDING: (Health.BUSY, "prepares a recovery"),
         Situation.BEREFT: (Health.ILL, "has lost its data, as all others have"),
         Situation.NEWBORN: (Health.BUSY, "awaits the birth of the cluster"),
-        Situation.BLIND: (Health.ILL, "cannot see what it has to know"),
+        Situation.BLIND: (Health.ILL, "lacks its volume, the store or the provider"),
         Situation.WAITING_FOR_QUORUM: (Health.BUSY, "awaits a quorum"),
     }.items()
 }
@@ -95,10 +96,14 @@ class Verdict(Struct, frozen=True):
 def nodes(page: Page) -> tuple[Node, ...]:
     """Every instance and every member, by name."""
     members = {row.name or row.id: row for row in page.members}
-    instances = {row.name: row for row in page.instances}
+    instances = {row.name: row for row in page.instances if row.name in members or not _has_left(row)}
     furthest = max((row.raft_index or 0 for row in page.members), default=0)
     seen = (_node(name, instances.get(name), members.get(name), furthest) for name in sorted({*members, *instances}))
     return tuple(_from_afar(node, page.report.name) if CUT_OFF in page.alarms else node for node in seen)
+
+
+def _has_left(row: InstanceRow) -> bool:
+    return row.presence == Presence.LEAVING.value and not row.situation
 
 
 def _from_afar(node: Node, me: str) -> Node:
@@ -115,7 +120,7 @@ def verdict(page: Page, everybody: tuple[Node, ...]) -> Verdict:
     ill = [node for node in everybody if node.health is Health.ILL]
     busy = [node for node in everybody if node.health is Health.BUSY]
     wanted = max(len(everybody), page.desired or 0)
-    if outage := _outage(page, everybody):
+    if outage := _outage(page):
         return Verdict(Health.ILL, outage)
     if ill:
         return Verdict(Health.ILL, f"The cluster serves, but {_told(ill, 'are ill')}")
@@ -128,11 +133,11 @@ def verdict(page: Page, everybody: tuple[Node, ...]) -> Verdict:
     return Verdict(Health.WELL, f"All {wanted} nodes serve" if wanted > 1 else "The only node serves")
 
 
-def _outage(page: Page, everybody: tuple[Node, ...]) -> str:
-    """What keeps clients from writing through any of these nodes; "" when nothing does."""
+def _outage(page: Page) -> str:
+    """What keeps clients from writing through any node; "" when nothing does."""
     if CUT_OFF in page.alarms:
         return f"The cluster serves, but {page.report.name} is cut off from it"
-    if not any(node.situation == Situation.SERVING.value for node in everybody):
+    if not any(row.serving or row.situation == Situation.SERVING.value for row in page.instances):
         return f"The cluster does not serve, as far as {page.report.name} can see"
     return "The cluster takes no writes" if refusing(page.alarms) else ""
 
@@ -164,6 +169,14 @@ def _state(instance: InstanceRow | None, member: MemberRow | None) -> tuple[Heal
         )
     if not instance.situation:
         return Health.ILL, "does not answer", f"it is off, or cut off from here ({instance.because})"
+    return _reported(instance, etcd)
+
+
+def _reported(instance: InstanceRow, etcd: str) -> tuple[Health, str, str]:
+    if instance.doubted:
+        return Health.ILL, "may hold wrong data", "the members' data differs at the same revision"
+    if instance.rewriting:
+        return Health.BUSY, "is being defragmented", instance.because
     health, does = WORDS.get(instance.situation, (Health.BUSY, f"is {instance.situation}"))
     if health is Health.WELL and etcd not in {"", ANSWERS}:
         return Health.ILL, "has trouble with its etcd", etcd

@@ -13,6 +13,7 @@ from bisect import bisect_left
 from collections import Counter
 from typing import TYPE_CHECKING, get_args
 
+from eco.core.agreement import disputed
 from eco.core.decision import Situation
 from eco.core.instants import instant
 from eco.core.model import Running
@@ -165,6 +166,7 @@ class Metrics:
                 (alarm,): float(any(alarm in error for error in mine.mine.errors)) for alarm in ETCDS_ALARMS
             }
             yield _gauge("eco_etcd_alarm", "1 for an alarm that etcd has raised.", raised, ("alarm",))
+            yield _gauge("eco_members_doubted", "Voters whose data may be wrong.", {(): len(disputed(view_of(o)))})
 
     def _of_the_generation(self, o: Observation) -> Iterator[Metric]:
         """Of my data, of what the newest founding may have lost, and of what is being made ready."""

@@ -13,8 +13,22 @@ from typing import TYPE_CHECKING, Any
 from msgspec import Struct, field
 from msgspec.structs import replace
 
+from eco.core.agreement import disputed
 from eco.core.decision import Situation
-from eco.core.model import NOT_ASKED, Data, Holding, Id, Loss, Presence, Report, Running, Stopped, Verdict, Work
+from eco.core.model import (
+    NOT_ASKED,
+    Data,
+    Holding,
+    Id,
+    Instance,
+    Loss,
+    Presence,
+    Report,
+    Running,
+    Stopped,
+    Verdict,
+    Work,
+)
 from eco.core.renewal import unfit
 from eco.core.sight import Known, Unknown
 from eco.core.speech import in_force, is_clear, is_equipped
@@ -27,7 +41,7 @@ if TYPE_CHECKING:
     from collections.abc import Mapping
 
     from eco.core.decision import Decision
-    from eco.core.model import Charter, Cluster, Group, Member, MemberStatus, Observation, Stamp
+    from eco.core.model import Charter, Cluster, Member, MemberStatus, Observation, Stamp
     from eco.core.sight import Sight
     from eco.status.backup import Backup
     from eco.status.certificates import Certificate
@@ -68,6 +82,10 @@ class InstanceRow(Struct, frozen=True):
     """Its agent's sentence, or why there is none."""
     status_port: int = 2378
     zone: str = ""
+    serving: bool = False
+    rewriting: bool = False
+    doubted: bool = False
+    """Its data differs from that of other members, and may be the wrong one."""
 
 
 class Founding(Struct, frozen=True):
@@ -190,7 +208,7 @@ def compose(  # noqa: PLR0913 -- what the two values do not say, each by its nam
         alarms=(*d.alarms, *alarms),
         certificates=certificates,
         members=_member_rows(seen) if seen is not None else (),
-        instances=_instance_rows(o.group.value, o, report) if isinstance(o.group, Known) else (),
+        instances=_instance_rows(o, report),
         recent=recent,
         quota=view_of(o).quota,
         unknown=unknown(o),
@@ -378,10 +396,12 @@ def _health(member: Member, sight: Sight[MemberStatus]) -> str:
             return "answers"
 
 
-def _instance_rows(group: Group, o: Observation, mine: Report) -> tuple[InstanceRow, ...]:
+def _instance_rows(o: Observation, mine: Report) -> tuple[InstanceRow, ...]:
+    """While the provider is silent, those that were asked all the same."""
     sights: dict[str, Sight[Report]] = {**o.peers, o.me: Known(mine)}
-    rows = []
-    for instance in group.instances:
+    rows, doubted = [], disputed(view_of(o))
+    asked = (o.instance if name == o.me and o.instance else Instance(name, "") for name in sorted(sights))
+    for instance in o.group.value.instances if isinstance(o.group, Known) else asked:
         sight = sights.get(instance.name, Unknown("it was not asked"))
         rows.append(
             InstanceRow(
@@ -393,6 +413,9 @@ def _instance_rows(group: Group, o: Observation, mine: Report) -> tuple[Instance
                 because=sight.because if isinstance(sight, Unknown) else sight.value.because,
                 status_port=instance.status_port,
                 zone=instance.zone,
+                serving=isinstance(sight, Known) and sight.value.serving,
+                rewriting=isinstance(sight, Known) and sight.value.rewriting,
+                doubted=instance.name in doubted,
             )
         )
     return tuple(rows)

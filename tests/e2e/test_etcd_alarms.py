@@ -324,14 +324,14 @@ def test_where_no_majority_agrees_no_snapshot_is_taken_until_a_person_has_chosen
 def test_a_member_that_etcd_calls_corrupt_is_replaced_and_the_alarm_is_left_to_a_person_row50(
     new_fleet: Callable[..., Fleet],
 ) -> None:
-    fleet = new_fleet(extra=checks_every(2) | {"maintenance": {"compare-interval": "3s"}}).born()
+    fleet = new_fleet(extra=checks_every(2)).born()
+    eventually(lambda: fleet.leader().status().get("judges"), ROOM, "the comparison of the day is over")
     node, ids = fleet.followers()[0], fleet.ids()
 
     altered(fleet, node)
 
     replaced(fleet, node, ids)
-    if told_by_one(fleet, "CORRUPT"):
-        throughout(lambda: told_by_one(fleet, "CORRUPT"), NOTHING_HAPPENS, "nobody takes it back")
-        disarmed(fleet.leader())
+    throughout(lambda: told_by_one(fleet, "CORRUPT"), NOTHING_HAPPENS, "nobody takes it back")
+    disarmed(fleet.leader())
     fleet.ledger.flowing()
     fleet.judge()

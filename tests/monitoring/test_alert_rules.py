@@ -103,6 +103,8 @@ STORIES: dict[str, tuple[Series, set[str]]] = {
     "a certificate ends soon": (trio(certificate=ending(3)), {"EcoCertificateEnds"}),
     "a certificate ends today": (trio(certificate=ending(0.5)), {"EcoCertificateEnds"}),
     "nobody is seen": ({'up{job="etcd"}': "0x200"}, {"EcoUnseen"}),
+    "one of two clusters is seen no more": ({**trio(), 'eco_build_info{job="other"}': "1x30"}, {"EcoUnseen"}),
+    "no majority agrees": (but(trio(), eco_members_doubted="3x200"), {"EcoCorrupt"}),
     "a member is missing": (
         trio(o=healthy(group=Known(Group(INSTANCES, desired=4)))),
         {"EcoMembersMissing", "EcoAgentMissing"},

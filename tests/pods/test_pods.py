@@ -89,6 +89,9 @@ def test_kubectl_eco_lets_a_member_speak_for_itself(release: Release) -> None:
     told = json.loads(run(eco, "-n", release.namespace, "status", "--output", "json"))
 
     assert {node["name"] for node in told["nodes"]} == set(names(3))
+    assert run(eco, "-n", release.namespace, "--pod", pod(2), "explain")
+    with pytest.raises(CommandError, match="concerns one node"):
+        run(eco, "-n", release.namespace, "leave")
     with pytest.raises(CommandError, match="name its namespace"):
         run(eco, "-n", release.namespace, "-l", "app.kubernetes.io/name=other", "status")
 
@@ -153,6 +156,7 @@ def test_the_cluster_follows_the_size_of_the_statefulset(release: Release, witne
             partial(spares, release, (size - 1) // 2), 30, "a drain may take what the quorum can spare", pause=1.0
         )
     kept(release, witness, since, "3, 5, 3, 1 and 3 members")
+    assert "healthy: 3 of 3" in release.kubectl("exec", pod(0), "--", "eco", "status"), "kept claims are no nodes"
     assert release.uids()[pod(0)] == before[pod(0)]
 
 

@@ -8,6 +8,7 @@ import pytest
 
 from eco.core.model import Presence
 from eco.errors import Refused
+from eco.etcd.install import Version
 from eco.sim.stage import healthy, seeded
 from eco.sim.strangers import pester
 from tests.sim.stories import LONG, WELL, followers, founded, leader, serving, told, wipe
@@ -106,5 +107,45 @@ def test_a_stranger_gets_nothing_done_and_costs_little() -> None:
             await pester(agent, seeded(seed, "stranger"))
 
         assert agent.looks - looks > 50, "it was heard"
+
+    told("abc", story)
+
+
+def test_a_full_cluster_gets_its_new_quota_while_a_member_and_the_store_are_away() -> None:
+    async def story(stage: Stage) -> None:
+        *left, dead = stage.machines.values()
+        quota = {"quota-backend-bytes": "8"}
+        await stage.for_seconds(30)
+        serving(stage).fill()
+        dead.lose_power()
+        stage.store.down = "503"
+
+        for machine in left:
+            machine.configure(quota)
+
+        def have_it(_: Stage) -> bool:
+            return all(m.process and m.process.setup and m.process.setup.parts == quota for m in left)
+
+        await stage.until(have_it, 2 * WELL, "both run with it")
+
+    told("abc", story)
+
+
+def test_an_upgrade_begins_with_a_snapshot_however_young_the_last_one_is_and_ends_with_the_leader() -> None:
+    async def story(stage: Stage) -> None:
+        await stage.for_seconds(30)
+        before, last, machines = {*stage.snapshots}, leader(stage), stage.machines.values()
+
+        def upgraded() -> list[str]:
+            return [m.name for m in machines if m.process and m.process.setup and m.process.setup.etcd == "3.7.1"]
+
+        stage.etcd = Version(3, 7, 1)
+        for machine in machines:
+            machine.configure({})
+
+        await stage.until(lambda _: bool(upgraded()), WELL, "the first runs it")
+        assert set() < before < stage.snapshots.keys()
+        await stage.until(lambda _: last.name in upgraded(), WELL, "who led runs it")
+        assert len(upgraded()) == 3
 
     told("abc", story)

@@ -1,4 +1,4 @@
-"""Ten situations, and a healthy cluster, in which somebody opens the page for the first time, played by real agents.
+"""Bad days, and a healthy cluster, in which somebody opens the page for the first time, played by real agents.
 
 What the page has to say of each is checked in test_status_sheet.py; their pictures in docs/pictures are made by
 `make pictures`.
@@ -59,7 +59,30 @@ PREPARED = {
         "wipe b\nexpect b CATCHING_UP within 1m",
         "a",
         ("b",),
-        ("b is catching up",),
+        ("b is catching up", "has lost its data"),
+    ),
+    "full": Prepared(
+        "The database is full",
+        "fault fill for 2s dice 1\nwait 20s",
+        "a",
+        ("a", "b", "c"),
+        ("The cluster takes no writes", "NOSPACE"),
+        settings="seed 1",
+    ),
+    "different": Prepared(
+        "The members hold different data",
+        "fault alter for 2s dice 1\nfault alter for 2s dice 0\nwait 16m",
+        "c",
+        ("a", "b", "c"),
+        ("the members' data differs",),
+        settings="seed 1",
+    ),
+    "no-provider": Prepared(
+        "The provider cannot be asked",
+        "provider down\nwait 2m",
+        "a",
+        (),
+        ("The cluster serves, and something needs a look", "the provider cannot be asked"),
     ),
     "no-quorum": Prepared(
         "Two of three machines are off",

@@ -9,10 +9,13 @@ from typing import TYPE_CHECKING
 import pytest
 from msgspec.structs import replace
 
+from eco.agent.notices import matters
 from eco.core.decision import Situation
 from eco.core.model import Setup, Work
 from eco.core.sight import Known, Unknown
 from eco.core.steps import Hold
+from eco.sim.script_reader import read
+from eco.sim.script_stage import rehearse
 from eco.status.certificates import Certificate
 from eco.status.health import WORDS, Health, nodes, verdict
 from eco.status.page import MemberRow, Told
@@ -64,6 +67,30 @@ def test_a_member_without_a_machine_is_named() -> None:
     gone = MemberRow("99", "old", "voter", "", (), leader=False, health="no answer")
     said = first_lines(sheet(replace(told, members=(*told.members, gone))))
     assert "The cluster serves, but old is gone from the group" in said
+
+
+@pytest.mark.parametrize(
+    ("story", "says"),
+    [
+        ("pause a, b, c\nwait 20s", "The cluster serves, and a, b and c"),
+        ("fault defragment for 2s dice 0\nexpect b DORMANT within 1m\nwait 1s", "serves, and b is being defragmented"),
+    ],
+)
+def test_maintenance_is_no_outage(story: str, says: str) -> None:
+    played = rehearse(read(f"machines a, b, c\nseed 1\nbegin healthy\nlead a\nwait 30s\n{story}"))
+    assert says in first_lines(sheet(played.pages["a"]))
+
+
+def test_a_slot_that_has_left_is_no_node() -> None:
+    told = page_of()
+    left = replace(told.instances[-1], name="d", presence="leaving", situation="")
+    assert "All 3 nodes serve" in first_lines(sheet(replace(told, instances=(*told.instances, left))))
+
+
+def test_people_are_told_of_a_node_that_stays_away() -> None:
+    assert [*matters(page("healthy"), 0.0)] == []
+    (matter,) = matters(page("off"), 0.0)
+    assert matter.says.startswith("of 3 nodes, only a, c vote")
 
 
 def test_a_missing_machine_is_counted() -> None:

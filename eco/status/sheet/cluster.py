@@ -90,7 +90,7 @@ def _figures(node: Node, page: Page, *, tls: bool) -> Iterator[tuple[str, str]]:
         yield "Database", _fill(member.db_size, page.quota)
     if member is not None and member.version:
         yield "etcd", text(member.version)
-    if instance is not None:
+    if instance is not None and instance.address:
         where = f"{'https' if tls else 'http'}://{authority(instance.address, instance.status_port)}/"
         me = page.report.name == node.name
         yield (
