@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import asyncio
 from contextlib import suppress
-from typing import TYPE_CHECKING, assert_never
+from typing import TYPE_CHECKING, TypeVar, assert_never
 
 from msgspec import Struct
 from msgspec.structs import replace
@@ -51,8 +51,12 @@ from eco.etcd.ids import cluster_id, founder_id
 from eco.etcd.marks import DIES_OF_V2
 
 if TYPE_CHECKING:
+    from collections.abc import Awaitable, Callable, Sequence
+
     from eco.agent.world import World
     from eco.core.model import Charter, Disk, Member, Observation, Voter
+
+T = TypeVar("T")
 
 DEADLINE = 30.0
 """Seconds any step may take."""
@@ -130,7 +134,7 @@ class Actor(Struct, frozen=True):
                 await world.api.promote(urls_of_voters(o), step.member_id)
                 return f"{step.name} is a voter"
             case RemoveMember():
-                await world.api.remove(urls_of_voters(o), step.member_id)
+                await _by_any(world.api.remove, urls_of_voters(o), step.member_id)
                 return f"{step.name} ({step.member_id}) is removed"
             case UpdatePeerUrl():
                 await world.api.update_peer_urls(urls_of_voters(o), step.member_id, (step.peer_url,))
@@ -278,7 +282,7 @@ class Actor(Struct, frozen=True):
             member, members = step.ghost, await self.world.api.members(urls, linearizable=True)
         else:
             await self._outgrow(urls, o)
-            member, members = await self.world.api.add_learner(urls, step.peer_url)
+            member, members = await _by_any(self.world.api.add_learner, urls, step.peer_url)
         if member not in {m.id for m in members}:
             raise Refused(f"etcd's answer does not list {member}, the member it added")
         theirs = seen.known(o.theirs, "serving cluster")
@@ -350,6 +354,20 @@ class Actor(Struct, frozen=True):
         )
         self.world.data.stamp("enrol.stamp", stamp)
         return f"my stamp says generation {step.generation}"
+
+
+async def _by_any(change: Callable[[Sequence[str], str], Awaitable[T]], urls: Sequence[str], whom: str) -> T:
+    """Have the first voter change the members that finds the cluster healthy.
+
+    Each goes by its own connections, and may be wrong for good: a dial to a peer's old address that times out after the
+    new streams are up leaves that peer inactive (rafthttp/peer_status.go, pipeline.go; seen in 3.6.14).
+    """
+    try:
+        return await change(urls, whom)
+    except (Refused, Unavailable) as refusal:
+        if "unhealthy cluster" not in str(refusal) or not urls[1:]:
+            raise
+    return await _by_any(change, urls[1:], whom)
 
 
 def urls_of_voters(o: Observation) -> tuple[str, ...]:

@@ -57,6 +57,7 @@ class Evidence(Enum):
     UNKNOWN = "unknown"
 
 
+QUOTA = "quota-backend-bytes"
 DEFAULT_QUOTA = 2 << 30
 """Bytes (etcd's server/storage/quota.go)."""
 
@@ -819,7 +820,7 @@ class View:
     @property
     def needs_room(self) -> bool:
         """Nobody can write, and a restart of my etcd would change nothing but its quota, if that."""
-        return self.full and set(self.outdated) <= {"quota-backend-bytes"}
+        return self.full and set(self.outdated) <= {QUOTA}
 
     @cached_property
     def serving(self) -> bool:

@@ -23,7 +23,7 @@ from eco.core.model import Intent, Setup
 from eco.core.retention import Retention
 from eco.core.schedule import Schedule
 from eco.core.steps import Hold, Stop
-from eco.core.view import view_of
+from eco.core.view import QUOTA, view_of
 from eco.errors import Corrupt, Refused, Unavailable
 from eco.etcd.flags import EtcdSettings
 from eco.etcd.install import Binaries
@@ -147,7 +147,7 @@ class Agent:
     def _settings(self, instance: Instance) -> EtcdSettings:
         clients, peers = (self.world.client_url(instance),), (self.world.peer_url(instance),)
         data = Path("/stage") / instance.name
-        flags = tuple(sorted(self._setup.parts.items()))
+        flags = tuple(sorted(part for part in self._setup.parts.items() if part[0] != QUOTA))
         return EtcdSettings(instance.name, data, clients, clients, peers, peers, extra=flags)
 
     # ------------------------------------------------------------ its life

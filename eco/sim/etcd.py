@@ -147,6 +147,8 @@ class Process:
     tickElection)."""
     setup: Setup | None = None
     renewals: int = 0
+    mistrusts: bool = False
+    """It takes a peer for inactive that is not, and lets nobody come or go."""
 
 
 @dataclass(eq=False)

@@ -329,6 +329,8 @@ class StageEtcd(Port):
         one = cluster.members.get(process.files.member)
         if cluster.led(process) is None or one is None or one.is_learner:
             await self._silence(ONE_CHANGE)
+        if process.mistrusts and what.startswith(("add", "remove")):
+            raise Refused("etcdserver: unhealthy cluster")
         self._machine.told("effect", what)
         return cluster, process
 

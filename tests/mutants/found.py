@@ -10,6 +10,13 @@ UPKEEP = "tests/sim/test_upkeep_on_stage.py::test_"
 
 FOUND = (
     mutant(
+        "found: one etcd that takes a peer for inactive keeps everybody out",
+        "eco/agent/act.py",
+        "or not urls[1:]:",
+        "or True:",
+        "tests/sim/test_ordinary_life.py::test_members_come_and_go_while_all_but_one_etcd_take_a_peer_for_inactive",
+    ),
+    mutant(
         "found: an image and one that was off each take themselves for the first to start",
         "eco/core/forgetting.py",
         "not in runs, v.member_id in view.reverted,",

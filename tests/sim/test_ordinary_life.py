@@ -10,7 +10,20 @@ import pytest
 
 from eco.core.model import Presence
 from eco.sim.stage import Stage, healthy
-from tests.sim.stories import BORN, INSTANT, SEED, WELL, destroy, founded, generations, leader, played, serving, told
+from tests.sim.stories import (
+    BORN,
+    INSTANT,
+    SEED,
+    WELL,
+    destroy,
+    followers,
+    founded,
+    generations,
+    leader,
+    played,
+    serving,
+    told,
+)
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Coroutine
@@ -250,5 +263,22 @@ def test_the_last_survivor_founds_the_next_generation_before_it_leaves() -> None
             stage.add(name).start_agent()
         await stage.until(founded(2), BORN, "recovered")
         await stage.until(healthy("def"), WELL, "well")
+
+    told("abc", story)
+
+
+def test_members_come_and_go_while_all_but_one_etcd_take_a_peer_for_inactive() -> None:
+    async def story(stage: Stage) -> None:
+        for machine in (leader(stage), followers(stage)[0]):
+            assert machine.process is not None
+            machine.process.mistrusts = True
+
+        stage.provider.desired = 4
+        stage.add("d").start_agent()
+        await stage.until(healthy("abcd"), WELL, "it has joined")
+
+        stage.provider.desired = 3
+        stage.take_away("d", gone=True)
+        await stage.until(healthy("abc"), WELL, "it is removed")
 
     told("abc", story)

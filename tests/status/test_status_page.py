@@ -376,7 +376,7 @@ def test_every_situation_and_state_of_the_page_is_explained() -> None:
     assert all(f"`{holding.value}`" in words for holding in Holding)
 
 
-def test_a_page_without_rows_is_a_page() -> None:
+def test_without_a_provider_the_page_shows_who_was_asked() -> None:
     page = page_of(empty(group=Unknown("throttled")))
-    assert (page.members, page.instances, page.desired) == ((), (), None)
+    assert (page.members, [row.name for row in page.instances], page.desired) == ((), [*"abc"], None)
     assert replace(page, state="X").state == "X"
