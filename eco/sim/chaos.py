@@ -93,7 +93,7 @@ def drawn(seed: int) -> Plan:
     """The plan of a seed."""
     dice = random.Random(f"plan of {seed}")  # noqa: S311 - reproducible, not secret
     kinds = dice.sample([*FAULTS, "ruin", "ruin"], dice.randrange(3, 10))
-    at, faults = 20.0 + dice.choice(GAPS), []
+    at, faults = 20.0 + dice.choice(GAPS), list[Fault]()
     healing, least = dice.random() < 0.8, dice.randrange(5, 14)  # noqa: PLR2004 - mostly
     while len(faults) < least or (not healing and at < LENGTH):
         faults.append(Fault(at, dice.choice(kinds), dice.randrange(1 << 30), dice.choice(LASTS)))
