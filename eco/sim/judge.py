@@ -41,7 +41,7 @@ JOURNALED = {
     "swap.aside.member": ("Swap",),
     "swap.in": ("Swap",),
     "forfeit.stamp": ("Forfeit",),
-    "member.remove": ("RemoveMember",),
+    "member.remove": ("RemoveMember", "AddSelf"),
     "discard.stamp": ("Release",),
 }
 """Effects that destroy, or bind, and the steps that the journal has to hold before them."""
