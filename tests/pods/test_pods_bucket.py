@@ -18,7 +18,7 @@ import pytest
 
 from tests import aws
 from tests.e2e.patience import eventually
-from tests.pods.cluster import FULL, CommandError, Release, pod, run
+from tests.pods.cluster import FULL, CommandError, Release, names, pod, run
 from tests.pods.plain import Plain
 
 if TYPE_CHECKING:
@@ -87,6 +87,13 @@ def test_an_uninstalled_release_leaves_its_last_write_in_the_bucket(release: Rel
     assert release.etcdctl(2, "get", "last", "--print-value-only").strip() == "1"
 
 
+def all_miss_their_disks(release: Release) -> bool:
+    try:
+        return [page["situation"] for page in release.pages().values()] == ["BLIND"] * 3
+    except CommandError:
+        return False
+
+
 def refusal(release: Release) -> re.Match[str] | None:
     """Whose the bucket is, and who has found it."""
     try:
@@ -111,6 +118,9 @@ def test_a_namespace_that_is_made_anew_gets_the_bucket_when_a_person_says_so(
     held = asyncio.run(server.ask("get_object", **record))["Body"].read()
     asyncio.run(server.ask("put_object", **record, Body=held.replace(old.encode(), new.encode())))
     release.kubectl("delete", "pod", "--all")
+    eventually(lambda: all_miss_their_disks(release), 90, "all run again", explain=release.picture, pause=1.0)
+    lost = [f"--lost={name}" for name in names(3)]
+    release.kubectl("exec", pod(0), "--", "eco", "recover", *lost, "--yes", timeout=600)
 
     release.healthy(3)
     assert release.etcdctl(2, "get", "moved", "--print-value-only").strip() == "1"
