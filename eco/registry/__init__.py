@@ -42,6 +42,7 @@ from eco.errors import Bug, ConfigError, Corrupt, Problem, Refused, Unavailable
 from eco.formats import dump, parse
 from eco.registry.records import Confirmation, Deed, Greeting, Owner, Record, Secret, charter_key, flaw_of, key
 from eco.tls.authority import Authority
+from eco.together import together
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Coroutine, Iterable
@@ -190,7 +191,7 @@ class Registry:
 
     async def _passable(self, kind: type[R], keys: Iterable[str]) -> tuple[R, ...]:
         """Those that can be read. From a missing one nothing follows that is not safe: somebody waits."""
-        read = await _together(self._passing(kind, where) for where in sorted(keys))
+        read = await together(self._passing(kind, where) for where in sorted(keys))
         return tuple(record for record in read if record is not None)
 
     async def _passing(self, kind: type[R], where: str) -> R | None:
@@ -249,7 +250,7 @@ class Registry:
     async def authorities(self) -> tuple[Authority, ...]:
         """The authorities that sign this cluster's certificates, by number, as they are by now. Raises as `look`."""
         keys = sorted(filter(_AUTHORITY.fullmatch, await self._list("tls/")))
-        read = await _together(self._read(Authority, where) for where in keys)
+        read = await together(self._read(Authority, where) for where in keys)
         found = tuple(each for each in read if each is not None)
         for each in found:
             if each.cluster != self._cluster:
@@ -264,7 +265,7 @@ class Registry:
     async def private(self) -> tuple[Authority | Secret, ...]:
         """Everything that only this cluster's nodes should know, as it is by now. Raises as `look`."""
         keys = sorted(filter(_SECRET.fullmatch, await self._list("secrets/")))
-        shared = await _together(self._read(Secret, where) for where in keys)
+        shared = await together(self._read(Secret, where) for where in keys)
         return (*await self.authorities(), *filter(None, shared))
 
     # ------------------------------------------------------------ writing
@@ -481,7 +482,7 @@ class Registry:
 
     async def _all(self, kind: type[R], keys: Iterable[str]) -> tuple[R, ...]:
         """The records at these keys, in their order."""
-        return await _together(self._get(kind, where) for where in sorted(keys))
+        return await together(self._get(kind, where) for where in sorted(keys))
 
     async def _get(self, kind: type[R], where: str) -> R:
         """The record that is there, remembered or read."""
@@ -522,16 +523,6 @@ class Registry:
             self._known, self._seen = {}, None
         self._answered = now
         return answer
-
-
-async def _together(questions: Iterable[Coroutine[object, object, T]]) -> tuple[T, ...]:
-    """The answers, in order; the first fault is raised as it is."""
-    try:
-        async with asyncio.TaskGroup() as tasks:
-            asked = [tasks.create_task(question) for question in questions]
-    except ExceptionGroup as several:
-        raise several.exceptions[0] from several
-    return tuple(task.result() for task in asked)
 
 
 def _unsettled(keys: frozenset[str], generation: int) -> tuple[str, ...]:

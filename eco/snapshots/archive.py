@@ -32,6 +32,7 @@ from eco.snapshots import naming, reading, sealing
 from eco.snapshots.keys import KeyFiles
 from eco.snapshots.stages import in_thread
 from eco.snapshots.writing import Writing
+from eco.together import together
 
 if TYPE_CHECKING:
     from collections.abc import AsyncGenerator, Callable
@@ -123,12 +124,7 @@ class Archive:
         limit = asyncio.Semaphore(READERS)
         hopeless = {key for key, fault in self._broken.items() if isinstance(fault, Corrupt)}
         unknown = sorted(manifests - self._known.keys() - hopeless)
-        try:
-            async with asyncio.TaskGroup() as tasks:
-                for key in unknown:
-                    tasks.create_task(self._read(key, limit))
-        except ExceptionGroup as several:
-            raise several.exceptions[0] from several
+        await together(self._read(key, limit) for key in unknown)
         refused = [fault for fault in self._broken.values() if isinstance(fault, Refused)]
         if refused and len(refused) == len(manifests):
             raise Refused(str(refused[0]))

@@ -10,6 +10,18 @@ UPKEEP = "tests/sim/test_upkeep_on_stage.py::test_"
 
 FOUND = (
     mutant(
+        "found: a question that fails leaves who asked it cancelled, as a task group does before Python 3.13",
+        "eco/together.py",
+        "    finally:\n",
+        "    except Exception:\n"
+        "        asyncio.current_task().cancel()\n"
+        "        with __import__('contextlib').suppress(asyncio.CancelledError):\n"
+        "            await asyncio.sleep(0)\n"
+        "        raise\n"
+        "    finally:\n",
+        "tests/snapshots/test_looking.py::test_who_could_not_read_a_manifest_is_not_left_cancelled",
+    ),
+    mutant(
         "found: one etcd that takes a peer for inactive keeps everybody out",
         "eco/agent/act.py",
         "or not urls[1:]:",

@@ -1,5 +1,6 @@
 from __future__ import annotations
 
+import asyncio
 import json
 from datetime import timedelta
 
@@ -270,3 +271,23 @@ async def test_only_data_without_manifest_is_an_orphan(vault: Vault) -> None:
     del vault.store.objects[f"prod/{naming.manifest_key(orphan.key)}"]
     vault.now += timedelta(days=2)
     assert await vault.archive.orphans() == (orphan.key,)
+
+
+class Stammering(MemoryStore):
+    """It lists, and gives no manifest out."""
+
+    async def read(self, key: str) -> bytes | None:
+        if naming.is_manifest(key.removeprefix("prod/")):
+            raise Unavailable("503")
+        return await super().read(key)
+
+
+async def test_who_could_not_read_a_manifest_is_not_left_cancelled() -> None:
+    store, me = Stammering(), asyncio.current_task()
+    put(store, snapshot(1))
+
+    with pytest.raises(Unavailable):
+        await Archive(store, "prod").look()
+
+    assert me is not None
+    assert not me.cancelling(), "its next time-out would end it"
