@@ -35,6 +35,11 @@ if TYPE_CHECKING:
 LIMIT = 1 << 20
 """Bytes that a ConfigMap may hold (k8s.io/api/core/v1, MaxSecretSize, which counts for both)."""
 
+NO_BACKUPS = (
+    "a ConfigMap holds 1 MiB, and keeps no secret: backups need a cluster with snapshot.provider s3 or file; "
+    "of this one, `etcdctl snapshot save` takes a copy"
+)
+
 LABEL = "eco-records"
 KEY = "eco/key"
 DATA, OBJECTS = "object", "objects"
@@ -119,13 +124,15 @@ class ConfigMaps:
             raise Unavailable(f"{key} was written by somebody else just now")
 
     async def upload(self, parts: AsyncIterator[bytes], key: Callable[[], str]) -> bool:
-        """As `eco.ports.Store.upload`; `Refused` for more than a ConfigMap holds."""
+        """As `eco.ports.Store.upload`; `Refused` for snapshots, and for more than a ConfigMap holds."""
         gathered = bytearray()
         async for part in parts:
             gathered += part
             if len(gathered) > LIMIT:
-                raise Refused("a ConfigMap holds 1 MiB: backups need snapshot.provider s3 or file, or interval 0")
-        return await self.create(key(), bytes(gathered))
+                raise Refused(NO_BACKUPS)
+        if "/snapshots/" in (name := key()):
+            raise Refused(NO_BACKUPS)
+        return await self.create(name, bytes(gathered))
 
     async def download(self, key: str) -> AsyncGenerator[bytes]:
         """As `eco.ports.Store.download`."""

@@ -149,3 +149,14 @@ http{{ if or (get $tls "auto-tls") (get $tls "cert-file") }}s{{ end }}
 {{- end -}}
 {{- end -}}
 {{- end }}
+
+{{/* Members that find another store, or another cluster's name, do not start their data. */}}
+{{- define "eco.same" -}}
+{{- $now := (include "eco.configuration" . | fromYaml).eco -}}
+{{- if and (eq (toString $now.snapshot.provider) "s3") (not $now.snapshot.bucket) }}{{ fail "config.snapshot.bucket: name one" }}{{ end -}}
+{{- with (dig "data" "eco.yaml" "" (lookup "v1" "ConfigMap" .Release.Namespace (include "eco.fullname" .)) | fromYaml).eco -}}
+{{- if or (ne .snapshot.provider $now.snapshot.provider) (ne (default "etcd" .cluster) (default "etcd" $now.cluster)) -}}
+{{- fail (printf "config.cluster (%s) and config.snapshot.provider (%s) are chosen before the first start: install another release, and move the data there" (default "etcd" .cluster) .snapshot.provider) -}}
+{{- end -}}
+{{- end -}}
+{{- end }}

@@ -1,3 +1,4 @@
+{{- include "eco.same" . -}}
 apiVersion: v1
 kind: ConfigMap
 metadata:

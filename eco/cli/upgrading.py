@@ -1,6 +1,7 @@
 """`eco upgrade plan`: the way to another version of etcd, which the agents then go by themselves."""
 
 import asyncio
+import os
 from typing import Annotated
 
 import typer
@@ -58,13 +59,13 @@ def plan(
     if output is Output.JSON:
         say_json({"target": target, "nodes": [plain(node) for node in nodes], **plain(made)})
     else:
-        for line in told(nodes, target, made):
+        for line in told(nodes, target, made, pods="STATEFULSET_NAME" in os.environ):
             say(printable(line))
     if made.hindrances:
         raise typer.Exit(Exit.FAILED)
 
 
-def told(nodes: tuple[Node, ...], target: str, made: Plan) -> tuple[str, ...]:
+def told(nodes: tuple[Node, ...], target: str, made: Plan, *, pods: bool) -> tuple[str, ...]:
     """The plan, for people."""
     runs = "; ".join(f"{node.name} runs {node.version or 'an unknown one'}" for node in nodes)
     if not made.versions:
@@ -72,15 +73,20 @@ def told(nodes: tuple[Node, ...], target: str, made: Plan) -> tuple[str, ...]:
     lines = [f"{runs}. The way to {target}:"]
     for number, version in enumerate(made.versions, 1):
         allow = f"`etcdctl downgrade enable {'.'.join(map(str, minor(version)))}.0`, then " if made.back else ""
-        lines.append(f"{number}. {allow}etcd {version} on every node: eco etcd install --version {version}")
-    lines += [
-        "At each, name the program in eco.etcd.binary, and restart eco alone; etcd goes on meanwhile:",
-        "    systemctl kill --kill-whom=main --signal=KILL eco",
-        f"Then the agents take a snapshot, and restart one etcd at a time: {listed([*made.order])}.",
-        "`systemctl restart` and a new pod change etcd at once instead: `eco snapshot save` first.",
-        *(f"In the way: {hindrance}" for hindrance in made.hindrances),
-    ]
-    return tuple(lines)
+        how = f"an image built with ETCD={version}" if pods else f"eco etcd install --version {version}"
+        lines.append(f"{number}. {allow}etcd {version} on every node: {how}")
+    if pods:
+        lines.append(
+            "At each, save a snapshot and `helm upgrade` to that image: Kubernetes replaces one pod at a time."
+        )
+    else:
+        lines += [
+            "At each, name the program in eco.etcd.binary, and restart eco alone; etcd goes on meanwhile:",
+            "    systemctl kill --kill-whom=main --signal=KILL eco",
+            f"Then the agents take a snapshot, and restart one etcd at a time: {listed([*made.order])}.",
+            "`systemctl restart` changes etcd at once instead, without a snapshot.",
+        ]
+    return *lines, *(f"In the way: {hindrance}" for hindrance in made.hindrances)
 
 
 async def _asked(config: Config) -> tuple[Seen, ...]:

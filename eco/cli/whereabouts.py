@@ -5,8 +5,10 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
+from eco.agent.address import recall
 from eco.cli.calling import as_the_node
 from eco.cli.survey import Endpoint, of
+from eco.errors import Refused, Unavailable
 
 if TYPE_CHECKING:
     from ssl import SSLContext
@@ -18,15 +20,20 @@ LOOPBACK = {"0.0.0.0": "127.0.0.1", "::": "::1"}  # noqa: S104  # to be called, 
 
 
 async def everybody(config: Config, tls: SSLContext | None = None) -> tuple[Endpoint, ...]:
-    """Every instance the provider lists, to be called with `tls`, or as this node calls it.
+    """Every instance the provider lists, to be called with `tls`, or as this node calls it. While the provider
+    is silent, those that this node's agent has heard of last.
 
     Raises `Unavailable`, and `Refused` as `calling.as_the_node`.
     """
     try:
-        group = await config.provider.look()
-        return of(group.instances, tls or as_the_node(config))
+        instances = (await config.provider.look()).instances
+    except (Unavailable, Refused):
+        instances = recall(config.etcd.data_dir / "eco" / "group.json")
+        if not instances:
+            raise
     finally:
         await config.provider.close()
+    return of(instances, tls or as_the_node(config))
 
 
 async def myself(config: Config) -> Endpoint:

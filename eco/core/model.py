@@ -129,6 +129,9 @@ class Loss(Struct, frozen=True):
 
     `until` is the last raft index known to have existed, 0 when nobody can say; `seconds` how long before
     the end of the earlier generation the kept data ends, None when nobody can say. `says` is the sentence for people.
+
+    The last `unsure` entries of a survivor's log were not known to be committed. They are kept; but a later leader may
+    have acknowledged others in their place, so that the loss may begin by as many revisions earlier.
     """
 
     index: int
@@ -136,6 +139,7 @@ class Loss(Struct, frozen=True):
     says: str
     until: int = 0
     seconds: float | None = None
+    unsure: int = 0
 
 
 class Charter(Struct, frozen=True):

@@ -277,10 +277,13 @@ def loss(view: View, side: Side, restored: Restored, source: DataSet | Snapshot)
     says = f"writes after revision {restored.revision} (raft index {restored.index}) may be lost"
     if seconds is not None:
         says += f": up to {seconds:.0f} s of them"
+    committed = view.disk.committed if view.disk and reference(source) == MEMBER else 0
+    unsure = max(0, restored.index - committed) if committed else 0
+    says += f"; so may up to {unsure} before it, if another leader had replaced the end of this log" if unsure else ""
     says += f"; {restored.dropped}" if restored.dropped else ""
     passed = sorted(key for key in archive.condemned if key > reference(source)) if archive else []
     says += f"; newer snapshots that cannot be restored from: {', '.join(passed)}" if passed else ""
-    return Loss(restored.index, restored.revision, says, until=until, seconds=seconds)
+    return Loss(restored.index, restored.revision, says, until=until, seconds=seconds, unsure=unsure)
 
 
 def _beaten(view: View, restored: Restored) -> int:

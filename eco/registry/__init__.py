@@ -45,7 +45,7 @@ from eco.tls.authority import Authority
 from eco.together import together
 
 if TYPE_CHECKING:
-    from collections.abc import Awaitable, Callable, Coroutine, Iterable
+    from collections.abc import Awaitable, Callable, Iterable
 
     from eco.core.model import Id, Loss
     from eco.ports import Store

@@ -296,8 +296,7 @@ class Judge:
             return
         if charter.loss is None and charter.origin is not Origin.NOTHING:
             self.violated(f"I2: {len(missing)} writes are lost, and charter {charter.number} does not say so")
-        if charter.loss is not None and min(revisions) <= charter.loss.revision:
-            self.violated(f"I2: revision {min(revisions)} is lost, and charter {charter.number} calls it kept")
+        self._window(charter, min(revisions), kept)
         missing -= self.torn
         founder = self._stage.machines.get(charter.by)
         if founder is None or not missing:
@@ -312,6 +311,15 @@ class Judge:
             )
         if self._stage.policy.recovery_waits:
             self._majority(charter, missing)
+
+    def _window(self, charter: Charter, first: int, kept: set[int]) -> None:
+        """The first revision that is lost is told. A final snapshot and data that was set aside do not know how much of
+        their end nobody had acknowledged."""
+        if charter.loss is None:
+            return
+        unsure = charter.loss.unsure if charter.source.endswith(MEMBER) else len(kept - {*self.meant.values()})
+        if first <= charter.loss.revision - unsure:
+            self.violated(f"I2: revision {first} is lost, and charter {charter.number} calls it kept")
 
     def _sound_snapshots(self) -> list[str]:
         """The snapshots that were there, and whole, for a while."""

@@ -8,8 +8,10 @@ from typing import TYPE_CHECKING
 
 import pytest
 
+from eco.agent.address import note
 from eco.cli.survey import Endpoint, ask_all, endpoints, verdict
 from eco.cli.watching import watched
+from eco.core.model import Instance
 from eco.status.http import Response
 from tests.cli.conftest import FakeAgent, configure, serving
 
@@ -64,6 +66,20 @@ async def test_the_group_comes_from_the_configuration(eco: Eco, trio: list[FakeA
 
     assert result.exit_code == 0
     assert "3 of 3 nodes serve" in result.stdout
+
+
+async def test_without_the_provider_the_last_known_group_is_asked(
+    eco: Eco, trio: list[FakeAgent], tmp_path: Path
+) -> None:
+    config = configure(tmp_path, trio, asg={"provider": "static", "name": "n1", "file": str(tmp_path / "group.yaml")})
+    (tmp_path / "group.yaml").write_text("{[ x")
+    assert "cannot be looked up" in (await eco("status", "--config", config)).stderr
+
+    (tmp_path / "data" / "eco").mkdir(parents=True, exist_ok=True)
+    known = tuple(Instance(a.name, a.address.host, status_port=a.address.status_port) for a in trio)
+    note(tmp_path / "data" / "eco" / "group.json", known)
+
+    assert "3 of 3 nodes serve" in (await eco("status", "--config", config)).stdout
 
 
 async def test_who_asks_needs_no_file_that_the_nodes_have(eco: Eco, trio: list[FakeAgent], tmp_path: Path) -> None:

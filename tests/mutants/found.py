@@ -10,6 +10,13 @@ UPKEEP = "tests/sim/test_upkeep_on_stage.py::test_"
 
 FOUND = (
     mutant(
+        "found: the loss is said to begin after entries that nobody acknowledged",
+        "eco/core/reseeding.py",
+        "unsure=unsure",
+        "unsure=0",
+        "tests/sim/test_ordinary_life.py::test_a_deposed_leader_that_alone_survives_tells_that_its_last_entries_may_hide_others",
+    ),
+    mutant(
         "found: a question that fails leaves who asked it cancelled, as a task group does before Python 3.13",
         "eco/together.py",
         "    finally:\n",

@@ -123,6 +123,21 @@ def test_what_the_members_did_is_told_by_the_statefulset(release: Release) -> No
     assert "Found" in told.partition("Events:")[2], told
 
 
+@pytest.mark.parametrize("value", ["config.cluster=other", "config.snapshot.provider=file"])
+def test_no_upgrade_takes_the_records_away(release: Release, value: str) -> None:
+    with pytest.raises(CommandError, match="before the first start"):
+        release.helm("upgrade", NAME, release.chart, "--reuse-values", "--set", value)
+
+
+def test_no_snapshot_comes_into_a_configmap(release: Release) -> None:
+    with pytest.raises(CommandError, match="keeps no secret"):
+        release.kubectl("exec", pod(0), "--", "eco", "snapshot", "save")
+
+
+def test_the_way_to_another_etcd_is_told_for_pods(release: Release) -> None:
+    assert "helm upgrade" in release.kubectl("exec", pod(0), "--", "eco", "upgrade", "plan", "3.7.1")
+
+
 def test_secrets_lie_in_a_secret(release: Release) -> None:
     maps = release.get("configmap", "-l", f"eco-records={FULL}")["items"]
     keys = [each["metadata"]["annotations"]["eco/key"] for each in maps]
@@ -157,6 +172,7 @@ def test_the_cluster_follows_the_size_of_the_statefulset(release: Release, witne
         )
     kept(release, witness, since, "3, 5, 3, 1 and 3 members")
     assert "healthy: 3 of 3" in release.kubectl("exec", pod(0), "--", "eco", "status"), "kept claims are no nodes"
+    assert "3 of 3 wanted" in release.kubectl("exec", pod(0), "--", "eco", "doctor")
     assert release.uids()[pod(0)] == before[pod(0)]
 
 

@@ -282,3 +282,23 @@ def test_members_come_and_go_while_all_but_one_etcd_take_a_peer_for_inactive() -
         await stage.until(healthy("abc"), WELL, "it is removed")
 
     told("abc", story)
+
+
+def test_a_deposed_leader_that_alone_survives_tells_that_its_last_entries_may_hide_others() -> None:
+    async def story(stage: Stage) -> None:
+        await stage.for_seconds(30)
+        old, others = leader(stage), followers(stage)
+        old.lose_power()
+        files = old.volume.files
+        assert files is not None
+        assert files.log is not None
+        files.log = files.log.then(files.log.term, 10**6).then(files.log.term, 10**6 + 1)
+        await stage.for_seconds(30)
+
+        destroy(stage, (machine.name for machine in others))
+        old.power_on()
+
+        await stage.until(founded(2), WELL, "recovered")
+        assert "another leader had replaced" in str(stage.judge.charters[2].loss)
+
+    told("abc", story, loses=True)

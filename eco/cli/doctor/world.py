@@ -10,8 +10,11 @@ import time
 from email.utils import parsedate_to_datetime
 from typing import TYPE_CHECKING
 
+from msgspec.structs import replace
+
 from eco.cli.calling import as_the_node
 from eco.cli.doctor.finding import advice, fine, wrong
+from eco.core.model import Presence
 from eco.errors import EcoError
 from eco.ports import Examined
 from eco.registry import Registry
@@ -47,6 +50,8 @@ async def provider(config: Config) -> tuple[Group | None, tuple[Finding, ...]]:
         return None, (wrong("provider", f"no answer within {DEADLINE:g} s", "see whether this machine reaches it"),)
     except EcoError as fault:
         return None, (wrong("provider", str(fault), "give this node the right to ask, or correct eco.asg"),)
+    staying = (i for i in group.instances if i.presence is Presence.PRESENT or i.name == config.provider.me)
+    group = replace(group, instances=tuple(staying))
     me, listed = config.provider.me, [instance.name for instance in group.instances]
     found = []
     if me not in listed:
