@@ -11,7 +11,9 @@ if TYPE_CHECKING:
 
 ROOT = Path(__file__).parents[1]
 PLUGINS = ("providers", "snapshot")
-SMALL = frozenset({"eco.testing", "eco.errors", "eco.formats", "eco.clock", "eco.settings", "eco.lanes", "eco.memory"})
+SMALL = frozenset(
+    f"eco.{name}" for name in ("testing", "errors", "formats", "clock", "settings", "lanes", "memory", "together")
+)
 """Everybody uses these, or they are nobody's part; they would hide the rest."""
 
 
