@@ -33,8 +33,9 @@ if TYPE_CHECKING:
 LONG = 600.0
 """Seconds that what works on a whole database may take."""
 QUOTA = "8Gi"
-RHYTHM = {"etcd": {"backend-quota": QUOTA}, "snapshot": {"interval": "24h"}}
-"""Snapshots are taken after a birth and a recovery, when a round asks for them, and at the very end."""
+RHYTHM = {"etcd": {"backend-quota": QUOTA}, "snapshot": {"interval": "24h"}, "maintenance": {"compare-interval": 0}}
+"""Snapshots are taken after a birth and a recovery, when a round asks for them, and at the very end. The day's
+comparison is left out: each round begins with new agents, so that it would come in every one."""
 
 
 class Stored(Struct, frozen=True):
@@ -52,11 +53,19 @@ class Large(Ground):
         self.template = self.path / "template"
         self.fleet = agents(self.path, RHYTHM)
         self.nodes: list[Node] = list(self.fleet.nodes.values())
+        try:
+            self._fill()
+        except BaseException:
+            self.close()
+            raise
+
+    def _fill(self) -> None:
         self.fleet.start()
         self.fleet.healthy(PATIENCE)
         address = self.fleet.leader().address
-        subprocess.run([sys.executable, "-m", "bench.writers", "fill", address, str(scale.size)], check=True)
-        self.fleet.healthy(PATIENCE)
+        subprocess.run([sys.executable, "-m", "bench.writers", "fill", address, str(self.scale.size)], check=True)
+        os.sync()
+        self.settled(lambda: self.fleet.healthy(PATIENCE))
         self.fleet.leader().ask("snapshot", timeout=LONG)
         self.down()
         self.template.mkdir()

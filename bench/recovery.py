@@ -27,6 +27,7 @@ from bench.duel import Bar, Duel, Turns
 from bench.ground import Ground
 from bench.large import LONG, Forced, Large, gone, served, tool
 from bench.sides import Story, agents, leads, probing
+from bench.writers import DEADLINE
 from tests.e2e.gateway import NoAnswerError
 from tests.e2e.patience import eventually
 from tests.e2e.plain import ports_of
@@ -394,7 +395,8 @@ class Rewriting(Turns[Large]):
             for node in nodes:
                 self.rewrite(node)
             ended = time.monotonic()
-            self.note(seconds=ended - begun)
+            timed_out = sum(float(line.split()[1]) >= DEADLINE for line in log.read_text().splitlines())
+            self.note(seconds=ended - begun, sent_again_after_a_time_out=timed_out)
             return slowest(log, begun, ended)
 
     def rewrite(self, node: Node) -> None:

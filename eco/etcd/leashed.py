@@ -38,15 +38,15 @@ _MACHINE = re.compile(
 
 
 @asynccontextmanager
-async def leashed(argv: Sequence[str], *, place: Path, log: Path, niceness: int = 0) -> AsyncIterator[Process]:
+async def leashed(argv: Sequence[str], *, place: Path, log: Path, bulk: str = "") -> AsyncIterator[Process]:
     """Run it in the directory `place`, its output appended to `log`; it is gone afterwards, and when we are.
-    `niceness` is by how much it stands back behind others who want a processor.
+    `bulk` is a pattern, below `place`, for a large file that it is to write without being in anybody's way.
 
     Raises `Unavailable` when it cannot be run.
     """
     with explained(log), log.open("ab") as out:
         process = await asyncio.create_subprocess_exec(
-            *(sys.executable, "-I", "-S", leash.__file__, str(niceness), *argv),
+            *(sys.executable, "-I", "-S", leash.__file__, bulk, *argv),
             cwd=place,
             env={**environment(os.environ), "ETCDCTL_API": "3"},
             stdin=asyncio.subprocess.PIPE,

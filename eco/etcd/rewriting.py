@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
+import asyncio
+import os
+from typing import TYPE_CHECKING, BinaryIO
 
 from eco.errors import Unavailable
-from eco.etcd.durable import explained
+from eco.etcd.durable import Durable, explained
 from eco.etcd.leashed import end, leashed
 
 if TYPE_CHECKING:
@@ -14,8 +16,10 @@ if TYPE_CHECKING:
     from eco.etcd.install import Binaries
 
 LOG = "eco/rewrite.log"
-NICENESS = 19
-"""The other members serve meanwhile, on the same machine perhaps."""
+NEW = "member/snap/db.tmp.*"
+"""What the tool writes, 10,000 keys to a sync (storage/backend/backend.go). Other members may share the disk."""
+PORTION = 4 << 20
+"""Bytes of the old file that are given back at once: a disk that discards them does nothing else meanwhile."""
 
 
 async def rewrite(binaries: Binaries, data: Path) -> None:
@@ -26,12 +30,26 @@ async def rewrite(binaries: Binaries, data: Path) -> None:
     tool = binaries.etcdutl or binaries.etcdctl
     if tool is None:
         raise Unavailable(f"neither etcdutl nor etcdctl lies beside {binaries.etcd}, and nothing else does it")
-    log = data / LOG
+    log, database = data / LOG, data / "member" / "snap" / "db"
     with explained(log):
         log.unlink(missing_ok=True)
-    defrag = (str(tool), "defrag", f"--data-dir={data}")
-    async with leashed(defrag, place=data, log=log, niceness=NICENESS) as process:
-        code = await process.wait()
-    if code:
-        _, words = end(code, log)
-        raise Unavailable(f"{tool} cannot rewrite the database: {words}")
+    with explained(database), database.open("r+b") as old:
+        async with leashed((str(tool), "defrag", f"--data-dir={data}"), place=data, log=log, bulk=NEW) as process:
+            code = await process.wait()
+        if code:
+            _, words = end(code, log)
+            raise Unavailable(f"{tool} cannot rewrite the database: {words}")
+        # The tool does not sync its rename: after a power cut the old file could be the database again.
+        await asyncio.to_thread(Durable().settle, "rewrite", database.parent)
+        while await asyncio.to_thread(_shortened, old):
+            pass
+
+
+def _shortened(old: BinaryIO) -> bool:
+    """Give a portion of a file back, if it has no name any more; whether there was one."""
+    found = os.fstat(old.fileno())
+    if found.st_nlink or not found.st_size:
+        return False
+    old.truncate(max(found.st_size - PORTION, 0))
+    os.fsync(old)
+    return True

@@ -58,8 +58,10 @@ def cluster_version(node: Node) -> str:
 
 
 def all_run(fleet: Fleet, version: str) -> None:
-    """Every node's agent is told of this etcd, and they do the rest."""
-    finds(fleet, version, *fleet.nodes.values())
+    """Every node's agent is told of this etcd, one after the other, and they do the rest."""
+    for node in fleet.nodes.values():
+        finds(fleet, version, node)
+        eventually(node.status, 20, f"{node.name}'s agent is back")
     eventually(
         lambda: all(has(node, binary(version)) for node in fleet.nodes.values()),
         ALL_IN_TURN,

@@ -694,7 +694,7 @@ def noted(file: Path) -> int:
 def test_nothing_runs_on_after_its_agent_was_killed(tmp_path: Path) -> None:
     parent = f"""
 import subprocess, sys, time
-leash = subprocess.Popen([sys.executable, "-I", "-S", {leash.__file__!r}, "0", "/bin/sh", "-c",
+leash = subprocess.Popen([sys.executable, "-I", "-S", {leash.__file__!r}, "", "/bin/sh", "-c",
                           "echo $$ > {tmp_path}/pid; exec sleep 60"], stdin=subprocess.PIPE)
 time.sleep(60)
 """

@@ -75,8 +75,8 @@ UPKEEP = (
     mutant(
         "a full cluster awaits a member that is dead",
         VETTING,
-        "if _missing(view, memory, policy, m)} if view.full else set()",
-        "if _missing(view, memory, policy, m) and not view.full}",
+        "if _missing(view, memory, policy, m)} if view.needs_room else set()",
+        "if _missing(view, memory, policy, m) and not view.needs_room}",
         f"{RULES}a_full_cluster_awaits_no_dead_member",
     ),
     mutant(

@@ -174,6 +174,7 @@ def test_what_was_lost_is_shown_with_the_evidence_and_the_source() -> None:
         "says": "writes after revision 90 may be lost",
         "until": 120,
         "seconds": 30.5,
+        "unsure": 0,
     }
     assert document["founding"] == {
         "number": 3,

@@ -1,0 +1,68 @@
+"""A rewriting stands back behind others on the disk, and harms no file that has a name."""
+
+# ruff: noqa: ASYNC240 - small files, and nothing else waits
+
+from __future__ import annotations
+
+import os
+import sys
+from typing import TYPE_CHECKING
+
+import pytest
+
+from eco.errors import Unavailable
+from eco.etcd.client import EtcdClient
+from eco.etcd.leashed import leashed
+from eco.etcd.rewriting import rewrite
+from tests.etcd.servers import Server, serving
+
+if TYPE_CHECKING:
+    from pathlib import Path
+
+    from eco.etcd.install import Binaries
+    from tests.support import Addresses
+
+WRITES_UNTIL_HALTED = """
+import os, signal, sys, time
+signal.signal(signal.SIGCONT, lambda *_: sys.exit(0))
+os.write(os.open("large.1", os.O_WRONLY | os.O_CREAT), os.urandom(2 << 20))
+time.sleep(20)
+sys.exit(1)
+"""
+
+
+@pytest.fixture
+async def database(etcd_binaries: Binaries, addresses: Addresses, tmp_path: Path) -> Path:
+    """That of an etcd that has ended, whose data directory is `a`."""
+    server = Server(etcd_binaries.etcd, "a", addresses.fresh(), tmp_path / "a")
+    async with serving([server], EtcdClient()):
+        (server.directory / "eco").mkdir()
+    return server.directory / "member" / "snap" / "db"
+
+
+async def test_who_writes_in_bulk_is_halted_and_goes_on(tmp_path: Path) -> None:
+    writer = (sys.executable, "-c", WRITES_UNTIL_HALTED)
+    async with leashed(writer, place=tmp_path, log=tmp_path / "log", bulk="large.*") as process:
+        assert await process.wait() == 0
+
+
+@pytest.mark.parametrize("linked", [False, True])
+async def test_the_old_file_is_emptied_unless_somebody_keeps_a_link_to_it(
+    database: Path, etcd_binaries: Binaries, tmp_path: Path, *, linked: bool
+) -> None:
+    if linked:
+        (tmp_path / "kept").hardlink_to(database)
+    with database.open("rb") as old:
+        await rewrite(etcd_binaries, tmp_path / "a")
+        assert bool(old.read()) == linked
+    assert database.stat().st_size
+
+
+async def test_a_database_that_cannot_be_rewritten_stays(
+    database: Path, etcd_binaries: Binaries, tmp_path: Path
+) -> None:
+    damaged = os.urandom(1 << 16)
+    database.write_bytes(damaged)
+    with pytest.raises(Unavailable, match="cannot rewrite"):
+        await rewrite(etcd_binaries, tmp_path / "a")
+    assert database.read_bytes() == damaged
