@@ -16,7 +16,7 @@ from urllib.parse import quote
 
 from eco.core.model import Report
 from eco.errors import Corrupt, Unavailable
-from eco.formats import parse
+from eco.formats import Newer, parse
 from eco.status.callers import speaks_for
 from eco.status.client import authority, get
 from eco.status.dial import dial, reason
@@ -58,7 +58,7 @@ class HttpPeers:
         self._ask_deadline = ask_deadline
         self._probe_deadline = probe_deadline
         self._doubted: dict[str, str] = {}
-        """Who has answered in a node's place, as the log has it."""
+        """Why a node's answer was not taken, as the log has it."""
 
     async def ask(self, instance: Instance, *, urgent: bool) -> Report:
         """Its report. Raises `Unavailable` (nobody there, too late), `Corrupt` (not its report)."""
@@ -75,14 +75,18 @@ class HttpPeers:
             forged = f"{what} is none: the certificate there is not that of {instance.name}"
             self._doubt(instance.name, forged)
             raise Corrupt(forged)
-        self._doubted.pop(instance.name, None)
         if response.status in BUSY:
             raise Unavailable(f"{what} is not to be had: status {response.status}")
         if response.status != OK:
             raise Corrupt(f"{what} is none: status {response.status}")
         if _age(response) > STALE:
             raise Unavailable(f"{what} is {_age(response)} s old: its agent does not look any more")
-        report = _report(response, what)
+        try:
+            report = _report(response, what)
+        except Newer as fault:
+            self._doubt(instance.name, str(fault))
+            raise
+        self._doubted.pop(instance.name, None)
         if report.name != instance.name:
             raise Corrupt(f"{authority(host, port)} answers as {report.name}, not {instance.name}")
         return report
