@@ -9,6 +9,7 @@ from eco import formats
 
 def main() -> None:
     vars(formats).update(VERSION=formats.VERSION + 1)
+    formats.parse.__defaults__ = (formats.VERSION,)
     from eco.cli import main as eco  # noqa: PLC0415 - what it imports has to see the version
 
     sys.exit(eco())
