@@ -150,8 +150,16 @@ http{{ if or (get $tls "auto-tls") (get $tls "cert-file") }}s{{ end }}
 {{- end -}}
 {{- end }}
 
-{{/* Members that find another store, or another cluster's name, do not start their data. */}}
+{{/* Members that find another store, or another cluster's name, do not start their data; pods of another name have other claims. */}}
 {{- define "eco.same" -}}
+{{- if and .Release.IsUpgrade (not (lookup "apps/v1" "StatefulSet" .Release.Namespace (include "eco.fullname" .))) -}}
+{{- range (lookup "apps/v1" "StatefulSet" .Release.Namespace "").items -}}
+{{- $labels := default dict .metadata.labels -}}
+{{- if and (eq (get $labels "app.kubernetes.io/instance") $.Release.Name) (regexMatch (printf "^%s-[0-9]+[.]" $.Chart.Name) (get $labels "helm.sh/chart")) -}}
+{{- fail (printf "nameOverride and fullnameOverride are chosen before the first start: an empty cluster would take the place of %s" .metadata.name) -}}
+{{- end -}}
+{{- end -}}
+{{- end -}}
 {{- $now := (include "eco.configuration" . | fromYaml).eco -}}
 {{- if and (eq (toString $now.snapshot.provider) "s3") (not $now.snapshot.bucket) }}{{ fail "config.snapshot.bucket: name one" }}{{ end -}}
 {{- with (dig "data" "eco.yaml" "" (lookup "v1" "ConfigMap" .Release.Namespace (include "eco.fullname" .)) | fromYaml).eco -}}

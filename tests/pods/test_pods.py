@@ -123,7 +123,9 @@ def test_what_the_members_did_is_told_by_the_statefulset(release: Release) -> No
     assert "Found" in told.partition("Events:")[2], told
 
 
-@pytest.mark.parametrize("value", ["config.cluster=other", "config.snapshot.provider=file"])
+@pytest.mark.parametrize(
+    "value", ["config.cluster=other", "config.snapshot.provider=file", "fullnameOverride=other", "nameOverride=other"]
+)
 def test_no_upgrade_takes_the_records_away(release: Release, value: str) -> None:
     with pytest.raises(CommandError, match="before the first start"):
         release.helm("upgrade", NAME, release.chart, "--reuse-values", "--set", value)
