@@ -72,7 +72,9 @@ next change of any user."""
 LOGIN_PAUSE, LOGIN_PACE = 0.2, 5.0
 """Seconds after a log-in before there is another one, and the most that they grow to where one follows the other: each
 costs etcd some 70 ms of a core."""
-_LOG_IN = "auth.Authenticate"
+SILENCE = 0.4
+"""Seconds without a status, for which etcd needs nobody else, after which our token may be the reason."""
+_LOG_IN, _STATUS = "auth.Authenticate", "maintenance.Status"
 _NONSENSE = ("larger than max", "deserializing response")
 
 
@@ -127,13 +129,23 @@ class Wire:
         return await self._sent(connection, method, message, url, max(end - time.monotonic(), 0.0))
 
     async def _sent(self, to: _Connection, method: str, message: Any, url: str, seconds: float) -> Any:
+        shown, sent, reply = to.token, time.monotonic(), None
         try:
             reply = await attrgetter(method)(to)(message, timeout=seconds, metadata=_identity(to))
         except grpc.aio.AioRpcError as error:
             raise _translated(error, url) from error
+        finally:
+            if reply is None and method == _STATUS and time.monotonic() - sent > SILENCE:
+                self._forget(to, shown)
         if reply is None:
             raise Corrupt(f"what answers at {url} is not etcd: its reply to {method} cannot be decoded")
         return reply
+
+    def _forget(self, to: _Connection, token: str) -> None:
+        """Give up a simple token. It ends in a raft index, for which etcd waits before it looks at the rest
+        (auth/simple_token.go): one of an earlier generation is met with silence, not with a refusal."""
+        if token.rpartition(".")[2].isdecimal():
+            to.token, self._token = ("" if held == token else held for held in (to.token, self._token))
 
     async def _enter(self, to: _Connection, url: str, shown: str, end: float) -> bool:
         """Log in, after `shown` was not good enough; whether it is worth asking again.

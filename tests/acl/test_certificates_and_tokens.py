@@ -5,7 +5,9 @@ from __future__ import annotations
 import asyncio
 import http.client
 import json
+import shutil
 import ssl
+from contextlib import suppress
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
@@ -16,10 +18,11 @@ from eco.acl.wanted import drawn
 from eco.agent import signing
 from eco.agent.secrets import Secrets
 from eco.config.access import AGENT, AclConfig, JwtConfig, RoleConfig, UserConfig
+from eco.errors import Unavailable
 from eco.etcd.client import Denied, EtcdClient, Login, Tls
 from eco.registry import Registry
 from eco.testing import MemoryStore
-from tests.acl.conftest import SECRET
+from tests.acl.conftest import SECRET, Guarded
 from tests.acl.test_keeping import may
 from tests.etcd.servers import founders, serving, until
 from tests.papers import _KEY, Papers
@@ -141,3 +144,27 @@ async def test_an_agent_is_known_to_members_whose_tokens_differ(
         await until(known, 20, "both know the agent")
         assert [await known() for _ in range(5)] == [True] * 5
     await agent.close()
+
+
+@pytest.mark.parametrize("patience", [0.5, 30], ids=["abandoned", "timed out"])
+async def test_a_token_of_the_generation_before_does_not_shut_an_agent_out(guarded: Guarded, patience: float) -> None:
+    """etcd does not refuse it: it waits for the raft index in it, and a new generation counts from the beginning."""
+    agent, urls, server = guarded.agent, guarded.urls, guarded.server
+    for _ in range(100):
+        await guarded.put(agent, "before")
+    await Keeper(ACL, SECRET).apply(agent, urls)
+    await guarded.put(agent, "logged in")
+    server.kill()
+    shutil.rmtree(server.directory)
+    server.start()
+    other = guarded.client(AGENT, drawn(SECRET, AGENT))
+    await server.served(other)
+    await Keeper(ACL, SECRET).apply(other, urls)
+
+    async def looked() -> bool:
+        with suppress(Unavailable, Denied, TimeoutError):
+            await asyncio.wait_for(agent.status(urls), patience)
+            return await agent.readable(urls)
+        return False
+
+    await until(looked, 10, "it answers the agent")
