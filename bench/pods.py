@@ -66,7 +66,8 @@ class Duet(Duel[Ground]):
         try:
             return self.seconds(kind(name))
         finally:
-            run("kubectl", "-n", name, "delete", "statefulset", "--all", "--cascade=foreground", timeout=400)
+            run("kubectl", "-n", name, "delete", "statefulset", "--all")
+            run("kubectl", "-n", name, "delete", "pod", "--all", "--grace-period=1", "--ignore-not-found")
             run("kubectl", "delete", "namespace", name, "--wait=false")  # takes minutes, and no processor
 
     @abstractmethod

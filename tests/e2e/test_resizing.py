@@ -52,7 +52,9 @@ def test_growing_to_five_and_shrinking_to_one_loses_nothing_row36(new_fleet: Cal
 
     fleet.ledger.settle()
     sets = [{voter["member_id"] for voter in roster["voters"]} for roster in fleet.rosters()]
-    assert all(len(late ^ early) == 1 for early, late in itertools.pairwise(sets))
+    meant = [list(tries)[-1] for _, tries in itertools.groupby(sets, len)]  # a roster may be superseded unused
+    assert [len(voters) for voters in meant] == [2, 3, 4, 5, 4, 3, 2, 1]
+    assert all(len(late ^ early) == 1 for early, late in itertools.pairwise(meant))
     assert len(fleet.charters()) == 1
 
 
