@@ -78,6 +78,8 @@ class Actor(Struct, frozen=True):
     """Takes the steps of one node."""
 
     world: World
+    known: Callable[[], Sequence[Instance]] = tuple
+    """Where the instances are by now: a pod's address may come a moment after the look, and its name much later."""
 
     @property
     def claiming(self) -> Claiming:
@@ -191,7 +193,7 @@ class Actor(Struct, frozen=True):
         stamp = self._started(step, o, disk)
         first = None
         if step.charter is not None:
-            await self._follow(step.charter, o)
+            await self._follow(step.charter)
             pairs = tuple((v.name, url) for v in step.charter.founders for url in v.peer_urls)
             first = FirstStart(pairs, token=step.charter.token, state="new")
         elif step.join is not None:
@@ -203,7 +205,7 @@ class Actor(Struct, frozen=True):
         await self.world.child.start(command, self.world.environment, setup)
         return "etcd is started"
 
-    async def _follow(self, charter: Charter, o: Observation) -> None:
+    async def _follow(self, charter: Charter) -> None:
         """Have the first founder's etcd up before mine, if that takes a moment only.
 
         A new etcd asks the others, in the order of their URLs and for a second each, whether it was a member before
@@ -211,11 +213,11 @@ class Actor(Struct, frozen=True):
         and answer nobody.
         """
         first = min(charter.founders, key=lambda voter: voter.peer_urls).name
-        group = o.group.value.instances if isinstance(o.group, Known) else ()
-        listed = [instance for instance in group if instance.name == first != o.me]
         with suppress(TimeoutError):
             async with asyncio.timeout(TURN):
-                while listed and not await self.world.peers.ready(listed[0]):  # noqa: ASYNC110 - another machine's
+                while listed := [one for one in self.known() if one.name == first != self.world.me]:
+                    if await self.world.peers.ready(listed[0]):
+                        return
                     await asyncio.sleep(GLANCE)
 
     def _started(self, step: Start, o: Observation, disk: Disk) -> Stamp:

@@ -76,7 +76,7 @@ class Loop:
 
     def __post_init__(self) -> None:
         self.looker = Looker(self.world)
-        self.actor = Actor(self.world)
+        self.actor = Actor(self.world, lambda: self.looker.known)
         self.pulse = Pulse(self.world, self.looker, self.wake)
         self.records = Records(self.world, self.has_news)
         self.herald = Herald(self.world)

@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 
 async def act(node: Node, step: s.Step) -> str:
     """Look, and take the step, whatever a decision would say."""
-    return await Actor(node.world).act(step, await node.look())
+    return await Actor(node.world, lambda: node.loop.looker.known).act(step, await node.look())
 
 
 def disk(node: Node) -> Disk:
@@ -94,6 +94,18 @@ async def test_a_first_founder_that_does_not_come_is_not_awaited(site: Site, mon
     site.mute.add("a")
 
     assert await act(b, s.Start("start", charter=charter)) == "etcd is started"
+
+
+async def test_a_founder_looks_for_the_first_one_by_the_newest_list(
+    site: Site, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    a, b = site.add("ab")
+    start = s.Start("start", charter=await founded(a, a, b))
+    monkeypatch.setattr(acting, "TURN", 60)
+    o = await b.look()
+    lists = iter([b.loop.looker.known, ()])
+
+    assert await asyncio.wait_for(Actor(b.world, lambda: next(lists)).act(start, o), 10) == "etcd is started"
 
 
 async def test_a_create_whose_reply_was_lost_is_settled_by_the_registry(site: Site) -> None:
