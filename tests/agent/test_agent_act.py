@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 
 async def act(node: Node, step: s.Step) -> str:
     """Look, and take the step, whatever a decision would say."""
-    return await Actor(node.world, lambda: node.loop.looker.known).act(step, await node.look())
+    return await node.loop.actor.act(step, await node.look())
 
 
 def disk(node: Node) -> Disk:

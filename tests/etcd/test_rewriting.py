@@ -4,6 +4,7 @@
 
 from __future__ import annotations
 
+import asyncio
 import os
 import sys
 from typing import TYPE_CHECKING
@@ -23,11 +24,10 @@ if TYPE_CHECKING:
     from tests.support import Addresses
 
 WRITES_UNTIL_HALTED = """
-import os, signal, sys, time
+import os, signal, sys
 signal.signal(signal.SIGCONT, lambda *_: sys.exit(0))
 os.write(os.open("large.1", os.O_WRONLY | os.O_CREAT), os.urandom(2 << 20))
-time.sleep(20)
-sys.exit(1)
+signal.pause()
 """
 
 
@@ -43,7 +43,7 @@ async def database(etcd_binaries: Binaries, addresses: Addresses, tmp_path: Path
 async def test_who_writes_in_bulk_is_halted_and_goes_on(tmp_path: Path) -> None:
     writer = (sys.executable, "-c", WRITES_UNTIL_HALTED)
     async with leashed(writer, place=tmp_path, log=tmp_path / "log", bulk="large.*") as process:
-        assert await process.wait() == 0
+        assert await asyncio.wait_for(process.wait(), 20) == 0
 
 
 @pytest.mark.parametrize("linked", [False, True])
