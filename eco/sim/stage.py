@@ -32,7 +32,7 @@ from eco.sim.clock import StageLoop
 from eco.sim.database import database, flipped, unpacked
 from eco.sim.disk import Volume
 from eco.sim.etcd import Cluster, Entry, Files, Process
-from eco.sim.judge import Judge
+from eco.sim.judge import STEADY, Judge
 from eco.sim.machine import Machine
 from eco.sim.network import Network
 from eco.sim.store import Objects
@@ -310,7 +310,8 @@ class Stage:
 
     def sound_snapshots(self) -> list[str]:
         """The keys of those that nobody has a reason to pass over."""
-        return [key for key in self.snapshots if self.store.spoilt.isdisjoint(_parts(key))]
+        lately = {key for key, at in self.store.misread.items() if self.loop.time() - at <= STEADY}
+        return [key for key in self.snapshots if (self.store.spoilt | lately).isdisjoint(_parts(key))]
 
     def rot(self, key: str) -> None:
         """A bit flips in this snapshot, which can be unpacked and opened all the same."""

@@ -42,7 +42,9 @@ class Objects:
     delay: tuple[float, float] = (0.002, 0.03)
     corrupt: set[str] = field(default_factory=set)
     spoilt: set[str] = field(default_factory=set)
-    """What is, or was once read as, something else than was stored."""
+    """What is, or was once downloaded as, something else than was stored."""
+    misread: dict[str, float] = field(default_factory=dict)
+    """When each key was read as nonsense for the last time."""
     once: bool = True
     """It honours create-if-absent."""
 
@@ -106,7 +108,7 @@ class StageStore:
         """As `Store.read`."""
         await self._answer()
         if key in self._objects.corrupt:
-            self._objects.spoilt.add(key)
+            self._objects.misread[key] = asyncio.get_running_loop().time()
             return b"?"
         return self._objects.objects.get(key)
 
@@ -130,6 +132,8 @@ class StageStore:
         data = await self.read(key)
         if data is None:
             raise Unavailable(f"there is no {key}")
+        if key in self._objects.corrupt:
+            self._objects.spoilt.add(key)
         yield data
 
     async def delete(self, key: str) -> None:

@@ -116,14 +116,14 @@ class Archive:
         return ""
 
     async def _learn(self, keys: frozenset[str]) -> None:
-        """Read the manifests that are new or were refused, and forget those that are gone, or whose data is. Raises
-        `Refused` where all of them are."""
+        """Read the manifests that are new, were refused or meant nothing (it may have been the transfer), and forget
+        those that are gone, or whose data is. Raises `Refused` where all of them are."""
         manifests = {key for key in keys if naming.is_manifest(key) and naming.beside(key) in keys}
         self._known = {key: snapshot for key, snapshot in self._known.items() if key in manifests}
         self._broken = {key: fault for key, fault in self._broken.items() if key in manifests}
         limit = asyncio.Semaphore(READERS)
-        hopeless = {key for key, fault in self._broken.items() if isinstance(fault, Corrupt)}
-        unknown = sorted(manifests - self._known.keys() - hopeless)
+        newer = {key for key, fault in self._broken.items() if isinstance(fault, Newer)}
+        unknown = sorted(manifests - self._known.keys() - newer)
         await together(self._read(key, limit) for key in unknown)
         refused = [fault for fault in self._broken.values() if isinstance(fault, Refused)]
         if refused and len(refused) == len(manifests):
