@@ -229,6 +229,9 @@ eco:
     # What becomes of the data's disk: persistent (survives the machine), instance (goes with it), or
     # ephemeral (goes with a reboot).
     #medium: persistent
+    # `identity: production`, the same on all nodes and another in each group, keeps other groups that
+    # have one away from this cluster's store. Without it, machines of other names that find the store
+    # and hear nothing of this cluster for 150 s are taken for its successors.
 
     # kubernetes (or sts, as the original calls it): the pods of this pod's StatefulSet, as many as its
     # spec.replicas says at the moment. The Helm chart sets it up; docs/kubernetes.md says what it needs.

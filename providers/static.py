@@ -74,22 +74,24 @@ class Static:
 
     summary: ClassVar[str] = "a written list of instances, in the configuration or in a file that may change"
 
-    def __init__(self, name: str, source: Path | _Listed, medium: Medium) -> None:
-        """`source` is the file to read, or the list itself."""
+    def __init__(self, name: str, source: Path | _Listed, medium: Medium, identity: str = "") -> None:
+        """`source` is the file to read, or the list itself; `identity` what a person calls this group of machines."""
         self._name = name
         self._source = source
         self._medium = medium
+        self._identity = identity
         self._read: tuple[_Mark, _Listed] | None = None
         self._seen: frozenset[str] = frozenset()
 
     @classmethod
     def parse(cls, settings: Mapping[str, object], base: Path) -> tuple[Static | None, tuple[Problem, ...]]:
         """As `eco.ports.Provider.parse`; a `file` is not read before the first look."""
-        form = Form("asg", settings, ("name", "instances", "desired", "file", "medium"))
+        form = Form("asg", settings, ("name", "instances", "desired", "file", "medium", "identity"))
         source = _file(form, base) if "file" in settings else _listed(form)
         name = _own_name(form, frozenset() if isinstance(source, Path) else source.names - {""})
         medium = form.choice("medium", _MEDIA, Medium.PERSISTENT)
-        return (None, tuple(form.problems)) if form.problems else (cls(name, source, medium), ())
+        identity = form.text("identity", str.isprintable, "write what tells this group from others, as production", "")
+        return (None, tuple(form.problems)) if form.problems else (cls(name, source, medium, identity), ())
 
     async def look(self) -> Group:
         """As `eco.ports.Provider.look`. What the file listed before and lists no more is `gone`."""
@@ -102,6 +104,7 @@ class Static:
             desired=listed.desired,
             gone=tuple(sorted(self._seen - listed.names)),
             operated=True,
+            identity=self._identity,
             medium=self._medium,
             volume=listed.volumes.get(self._name, ""),
         )

@@ -135,6 +135,12 @@ async def test_the_medium_and_my_volume_are_passed_on() -> None:
     assert group.volume == "vol-b"
 
 
+async def test_a_list_has_an_identity_where_a_person_gives_it_one() -> None:
+    alone = {"name": "a", "instances": [{"name": "a", "address": "a"}]}
+    assert (await inline(**alone).look()).identity == ""
+    assert (await inline(**alone, identity="production").look()).identity == "production"
+
+
 NAME = "write letters, digits, dots, dashes and underscores, in quotes where it looks like a number"
 ADDRESS = "write a host name or an IP address alone, without scheme, brackets or port"
 APART = "give it an address or ports of its own"
@@ -157,7 +163,7 @@ def test_everything_wrong_is_told_at_once() -> None:
         medium="ssd",
         asg="x",
     ) == [
-        "asg.asg: x — there is no such setting here; there are name, instances, desired, file, medium",
+        "asg.asg: x — there is no such setting here; there are name, instances, desired, file, medium, identity",
         "asg.desired: 0 — write a whole number from 1 to 1000",
         f"asg.instances[0].address: http://10.0.0.1:2379 — {ADDRESS}",
         f"asg.instances[1].port: 2379 — there is no such setting here; {INSTANCE}",
