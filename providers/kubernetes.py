@@ -57,6 +57,11 @@ MESSAGE = 1000
 RETRY = 5.0
 """Seconds between two questions to an API that does not answer."""
 
+NAMELESS = (
+    "This pod may not get its namespace, %s (%s). Without that right a deleted claim proves nothing, so that a lost"
+    " quorum waits for a person, and nothing keeps another cluster from this one's store."
+)
+
 
 # ---------------------------------------------------------------- what is read of the objects
 
@@ -175,6 +180,7 @@ class StatefulSet:
         self._said = ""
         self._good_until = 0.0
         self._identity = ""
+        self._nameless = False
         self._uid = ""
         """The StatefulSet's."""
         self._mine = ""
@@ -330,7 +336,10 @@ class StatefulSet:
         """Which StatefulSet of the world this is, also after it was deleted and made anew; "" where we may not know."""
         try:
             namespace = await self._api.get(f"/api/v1/namespaces/{place.namespace}", Slim)
-        except Refused:
+        except Refused as refusal:
+            if not self._nameless:
+                log.warning(NAMELESS, place.namespace, refusal)
+            self._nameless = True
             return ""
         return f"kubernetes/{place.namespace}/{place.name}/{namespace.metadata.uid}" if namespace else ""
 

@@ -53,6 +53,12 @@ def test_our_own_plugins_are_found_by_their_names(tmp_path: Path) -> None:
     assert problems == ()
 
 
+def test_the_originals_name_for_kubernetes_is_known(tmp_path: Path) -> None:
+    old, new = (plugins.provider(name, {}, tmp_path)[0] for name in ("sts", "kubernetes"))
+    assert old is not None
+    assert type(old) is type(new)
+
+
 def test_what_a_plugin_says_of_its_settings_is_passed_on(tmp_path: Path) -> None:
     store, problems = plugins.store("file", {}, tmp_path)
     assert store is None

@@ -162,9 +162,11 @@ http{{ if or (get $tls "auto-tls") (get $tls "cert-file") }}s{{ end }}
 {{- end -}}
 {{- $now := (include "eco.configuration" . | fromYaml).eco -}}
 {{- if and (eq (toString $now.snapshot.provider) "s3") (not $now.snapshot.bucket) }}{{ fail "config.snapshot.bucket: name one" }}{{ end -}}
+{{- if and (eq (toString $now.snapshot.provider) "file") (not $now.snapshot.dir) }}{{ fail "config.snapshot.dir: name one, on a volume that all pods share (extraVolumes, extraVolumeMounts)" }}{{ end -}}
 {{- with (dig "data" "eco.yaml" "" (lookup "v1" "ConfigMap" .Release.Namespace (include "eco.fullname" .)) | fromYaml).eco -}}
-{{- if or (ne .snapshot.provider $now.snapshot.provider) (ne (default "etcd" .cluster) (default "etcd" $now.cluster)) -}}
-{{- fail (printf "config.cluster (%s) and config.snapshot.provider (%s) are chosen before the first start: install another release, and move the data there" (default "etcd" .cluster) .snapshot.provider) -}}
+{{- $store := pick .snapshot "provider" "bucket" "prefix" "dir" | toJson -}}
+{{- if or (ne $store (pick $now.snapshot "provider" "bucket" "prefix" "dir" | toJson)) (ne (default "etcd" .cluster) (default "etcd" $now.cluster)) -}}
+{{- fail (printf "config.cluster (%s) and the store in config.snapshot (%s) are chosen before the first start: install another release, and move the data there" (default "etcd" .cluster) $store) -}}
 {{- end -}}
 {{- end -}}
 {{- end }}

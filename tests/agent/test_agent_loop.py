@@ -307,6 +307,20 @@ async def test_what_is_refused_or_nonsense_ends_nothing(site: Site) -> None:
         await a.decides(serves, "it serves")
 
 
+async def test_the_provider_is_told_of_steps_and_of_what_is_wrong(site: Site) -> None:
+    """On Kubernetes these are the StatefulSet's Events."""
+    (a,) = site.add("a")
+    a.on_show = once(s.Found, lambda: site.store.objects.update({"k/charters/00000001.json": b"not JSON"}))
+
+    def told() -> set[tuple[str, bool]]:
+        return {(what, wrong) for what, _, wrong in a.provider.told}
+
+    async with a.living():
+        await wait_until(lambda: ("Alarm", True) in told(), SOON, "it tells of the store")
+        del site.store.objects["k/charters/00000001.json"]
+        await wait_until(lambda: ("Start", False) in told(), SOON, "it tells of its start")
+
+
 @pytest.mark.parametrize("fault", [Unavailable("etcd was killed and is still there"), Bug("a promise was broken")])
 async def test_what_ends_an_agent_comes_out_as_itself(site: Site, fault: Exception) -> None:
     await site.alive("a")

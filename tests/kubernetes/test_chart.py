@@ -163,6 +163,17 @@ def test_long_names_that_begin_alike_share_no_records() -> None:
     assert first["metadata"]["name"] != second["metadata"]["name"]
 
 
+@pytest.mark.parametrize(("provider", "key"), [("s3", "bucket"), ("file", "dir")])
+def test_a_store_without_a_place_is_refused(provider: str, key: str) -> None:
+    with pytest.raises(ValueError, match=f"config.snapshot.{key}: name one"):
+        rendered(config__snapshot__provider=provider)
+
+
+def test_the_pod_of_helm_test_may_go_where_the_members_do() -> None:
+    where = {"nodeSelector": {"disk": "fast"}, "tolerations": [{"key": "etcd", "operator": "Exists"}]}
+    assert where.items() <= one("Pod", rendered(**where))["spec"].items()
+
+
 def test_backups_into_configmaps_are_refused() -> None:
     with pytest.raises(ValueError, match="ConfigMaps hold no snapshots"):
         rendered(config__snapshot__interval="30m")

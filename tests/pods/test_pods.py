@@ -12,6 +12,7 @@ import re
 import subprocess
 import time
 from collections import Counter
+from contextlib import contextmanager
 from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -24,7 +25,7 @@ from tests.pods.tenant import Tenant
 from tests.pods.witness import Witness
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
+    from collections.abc import Callable, Iterator
 
     from tests.pods.cluster import Release
 
@@ -56,6 +57,21 @@ def kept(release: Release, witness: Witness, since: float, what: str) -> None:
     witness.flowing()
     assert witness.judge(lineages(release.charters())) == ()
     assert Tenant(release).missing() == {}
+
+
+@contextmanager
+def unbroken(release: Release, witness: Witness, what: str) -> Iterator[None]:
+    """A healthy cluster serves through this as the generation that it is, and keeps everything."""
+    release.healthy(3)
+    since, founded = witness.flowing(), generation(release)
+    yield
+    assert generation(release) == founded
+    assert witness.gap(since) < ELECTIONS
+    kept(release, witness, since, what)
+
+
+def ids(release: Release) -> dict[str, str]:
+    return {name: page["member_id"] for name, page in release.pages().items()}
 
 
 def answers(release: Release) -> bool:
@@ -124,7 +140,14 @@ def test_what_the_members_did_is_told_by_the_statefulset(release: Release) -> No
 
 
 @pytest.mark.parametrize(
-    "value", ["config.cluster=other", "config.snapshot.provider=file", "fullnameOverride=other", "nameOverride=other"]
+    "value",
+    [
+        "config.cluster=other",
+        "config.snapshot.provider=file,config.snapshot.dir=/backups",
+        "config.snapshot.prefix=other",
+        "fullnameOverride=other",
+        "nameOverride=other",
+    ],
 )
 def test_no_upgrade_takes_the_records_away(release: Release, value: str) -> None:
     with pytest.raises(CommandError, match="before the first start"):
@@ -164,41 +187,38 @@ def test_pods_that_are_killed_come_back_to_their_claims(
 
 
 def test_the_cluster_follows_the_size_of_the_statefulset(release: Release, witness: Witness) -> None:
-    release.healthy(3)
-    since, before = witness.flowing(), release.uids()
-    for size in (5, 3, 1, 3):
-        release.scale(size)
-        release.healthy(size)
-        eventually(
-            partial(spares, release, (size - 1) // 2), 30, "a drain may take what the quorum can spare", pause=1.0
-        )
-    kept(release, witness, since, "3, 5, 3, 1 and 3 members")
+    with unbroken(release, witness, "3, 5, 3, 1 and 3 members"):
+        before, members = release.uids(), ids(release)
+        for size in (5, 3, 1, 3):
+            release.scale(size)
+            release.healthy(size)
+            spared = partial(spares, release, (size - 1) // 2)
+            eventually(spared, 30, "a drain may take what the quorum can spare", pause=1.0)
+    assert dict(ids(release).items() & members.items()).keys() == {pod(0)}, "who comes back to a claim joins as new"
     assert "healthy: 3 of 3" in release.kubectl("exec", pod(0), "--", "eco", "status"), "kept claims are no nodes"
     assert "3 of 3 wanted" in release.kubectl("exec", pod(0), "--", "eco", "doctor")
     assert release.uids()[pod(0)] == before[pod(0)]
 
 
 def test_another_size_by_helm_restarts_no_pod(release: Release, witness: Witness) -> None:
-    release.healthy(3)
-    before, since = release.uids(), witness.flowing()
-    release.upgrade(replicaCount=5)
-    release.healthy(5)
-    assert {name: uid for name, uid in release.uids().items() if name in before} == before
-    release.upgrade(replicaCount=3)
-    release.healthy(3)
-    kept(release, witness, since, "5 and 3 members by helm")
+    with unbroken(release, witness, "5 and 3 members by helm"):
+        before = release.uids()
+        release.upgrade(replicaCount=5)
+        release.healthy(5)
+        assert {name: uid for name, uid in release.uids().items() if name in before} == before
+        release.upgrade(replicaCount=3)
+        release.healthy(3)
     assert release.uids() == before
 
 
 def test_another_configuration_restarts_one_pod_at_a_time(release: Release, witness: Witness) -> None:
-    release.healthy(3)
-    before, since = release.uids(), witness.flowing()
-    with release.one_at_a_time():
-        release.upgrade(config__log={"level": "debug"})
-        release.rolled()
-    release.healthy(3)
+    with unbroken(release, witness, "all pods replaced in turn"):
+        before = release.uids()
+        with release.one_at_a_time():
+            release.upgrade(config__log={"level": "debug"})
+            release.rolled()
+        release.healthy(3)
     assert not set(release.uids().values()) & set(before.values())
-    kept(release, witness, since, "all pods replaced in turn")
 
 
 def test_no_update_begins_while_the_quorum_can_spare_nobody(release: Release) -> None:
@@ -219,30 +239,25 @@ def test_no_update_begins_while_the_quorum_can_spare_nobody(release: Release) ->
 
 
 def test_a_drained_node_gives_up_its_members_one_after_the_other(release: Release, witness: Witness) -> None:
-    release.healthy(3)
     if len(release.nodes()) == 1:
         pytest.skip("its members could go nowhere: there is one node")
-    (node, _), *_ = Counter(release.placed().values()).most_common()
-    since = witness.flowing()
     ours = f"--pod-selector=app.kubernetes.io/instance={NAME}"
-    try:
-        with release.one_at_a_time():
-            release.kubectl("drain", node, ours, "--delete-emptydir-data", "--timeout=10m", timeout=620)
-            release.healthy(3)
-        assert node not in release.placed().values()
-    finally:
-        release.kubectl("uncordon", node)
-    kept(release, witness, since, "a node drained")
+    with unbroken(release, witness, "a node drained"):
+        (node, _), *_ = Counter(release.placed().values()).most_common()
+        try:
+            with release.one_at_a_time():
+                release.kubectl("drain", node, ours, "--delete-emptydir-data", "--timeout=10m", timeout=620)
+                release.healthy(3)
+            assert node not in release.placed().values()
+        finally:
+            release.kubectl("uncordon", node)
 
 
 def test_a_lost_claim_costs_a_member_that_is_replaced(release: Release, witness: Witness) -> None:
-    release.healthy(3)
-    since, founded = witness.flowing(), generation(release)
-    release.lose(1)
-    eventually(lambda: pod(1) not in release.ready(), 60, "it is gone", pause=0.2)
-    release.healthy(3)
-    kept(release, witness, since, "one claim lost")
-    assert generation(release) == founded
+    with unbroken(release, witness, "one claim lost"):
+        release.lose(1)
+        eventually(lambda: pod(1) not in release.ready(), 60, "it is gone", pause=0.2)
+        release.healthy(3)
 
 
 def test_when_a_majority_of_claims_is_lost_the_survivor_keeps_everything(release: Release, witness: Witness) -> None:
@@ -255,21 +270,25 @@ def test_when_a_majority_of_claims_is_lost_the_survivor_keeps_everything(release
 
 
 def test_etcd_serves_while_the_api_server_is_away(release: Release, witness: Witness) -> None:
-    """API_DOWN and API_UP are commands that stop and start it: how, depends on the cluster."""
+    """API_DOWN and API_UP are commands that stop and start it: how, depends on the cluster. A container ends
+    meanwhile, and the next one has nothing but its environment and the DNS."""
     stop, start = os.environ.get("API_DOWN"), os.environ.get("API_UP")
     if not stop or not start:
         pytest.skip("API_DOWN and API_UP do not say how to stop and start the API server")
-    release.healthy(3)
-    since, before = witness.flowing(), release.uids()
-    subprocess.run(stop, shell=True, check=True, timeout=120)  # noqa: S602 - the person's own words
-    try:
-        throughout(lambda: not answers(release), AWAY, "the API server is away")
-    finally:
-        subprocess.run(start, shell=True, check=True, timeout=300)  # noqa: S602
-    release.healthy(3)
+    with unbroken(release, witness, "no API server"):
+        before, since = release.uids(), witness.now()
+        release.kubectl("exec", pod(1), "-c", "eco", "--", "sh", "-c", "(sleep 15; kill -9 -1) >/dev/null 2>&1 &")
+        subprocess.run(stop, shell=True, check=True, timeout=120)  # noqa: S602 - the person's own words
+        try:
+            throughout(lambda: not answers(release), AWAY, "the API server is away")
+        finally:
+            subprocess.run(start, shell=True, check=True, timeout=300)  # noqa: S602
+        release.healthy(3)
     assert release.uids() == before
-    assert witness.gap(since) < ELECTIONS
-    kept(release, witness, since, "no API server")
+    assert release.pods()[pod(1)]["status"]["containerStatuses"][0]["restartCount"] == 1
+    assert "The group is taken from what is known without it" in release.kubectl("logs", pod(1), "-c", "eco")
+    served = [put.begun - since for put in witness.refresh().puts if put.endpoint.startswith(pod(1))]
+    assert any(AWAY / 2 < seconds < AWAY for seconds in served), "it has served again without the API server"
 
 
 def test_quiet_members_ask_the_api_server_less_than_once_a_second(release: Release) -> None:
@@ -288,15 +307,14 @@ def test_another_etcd_is_rolled_out_member_by_member(release: Release, witness: 
     """NEXT_IMAGE has a later minor version."""
     if not (later := os.environ.get("NEXT_IMAGE")):
         pytest.skip("NEXT_IMAGE names no image with another etcd")
-    release.healthy(3)
-    (before,), since = release.versions(), witness.flowing()
-    with release.one_at_a_time():
-        release.upgrade(**image_values(later))
-        release.rolled()
-    release.healthy(3)
+    with unbroken(release, witness, "another etcd"):
+        (before,) = release.versions()
+        with release.one_at_a_time():
+            release.upgrade(**image_values(later))
+            release.rolled()
+        release.healthy(3)
     (after,) = release.versions()
     assert after != before
-    kept(release, witness, since, f"etcd {before} replaced by {after}")
 
 
 def test_what_is_uninstalled_keeps_its_data_for_the_next_installation(release: Release, witness: Witness) -> None:

@@ -41,6 +41,8 @@ class PlayedApi:
     """The addresses of each pod that has one, which only some may know."""
     refuses: tuple[int, str] | None = None
     """Status and sentence for every request."""
+    forbidden: tuple[str, ...] = ()
+    """Paths that the pod has no right to."""
     events: queue.Queue[dict[str, Any] | None] = field(default_factory=queue.Queue)
     """What the watch on the claims says next; None ends it."""
     moves: queue.Queue[dict[str, Any] | None] = field(default_factory=queue.Queue)
@@ -116,7 +118,7 @@ class PlayedServer:
                     self._say(api.refuses[0], {"kind": "Status", "message": api.refuses[1], "code": api.refuses[0]})
                 elif url.path.startswith(KEPT) or "/nowhere/" in url.path:
                     self._keep()
-                elif url.path == SLICES and api.places is None:
+                elif url.path in api.forbidden or (url.path == SLICES and api.places is None):
                     self._say(403, {"kind": "Status", "message": "you may not", "code": 403})
                 elif "watch" in parse_qs(url.query):
                     self._watch({CLAIMS: api.events, SLICES: api.moves}.get(url.path) or queue.Queue())

@@ -88,6 +88,17 @@ async def test_a_pod_that_was_deleted_by_force_does_not_take_the_next_ones_claim
     assert group.volume not in group.volumes
 
 
+async def test_a_pod_that_may_not_get_its_namespace_says_what_that_costs(
+    api: PlayedApi, provider: StatefulSet, caplog: pytest.LogCaptureFixture
+) -> None:
+    api.forbidden = ("/api/v1/namespaces/here",)
+
+    group = await provider.look()
+
+    assert (group.identity, len(group.instances)) == ("", 3)
+    assert "a lost quorum waits for a person" in caplog.text
+
+
 async def test_a_word_of_the_watch_makes_the_next_look_ask_anew(api: PlayedApi, provider: StatefulSet) -> None:
     assert len((await provider.look()).volumes) == 3
     api.claims.append("data-etcd-3")
