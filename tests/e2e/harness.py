@@ -32,7 +32,7 @@ import yaml
 from tests.e2e.bystander import Bystander
 from tests.e2e.gateway import JUDGE, Etcd, Listed, NoAnswerError, connection, papers_of
 from tests.e2e.ledger import Ledger, Lineages, SplitBrainError, VerdictError
-from tests.e2e.patience import eventually
+from tests.e2e.patience import TooLateError, eventually
 from tests.e2e.processes import etcd_binary, etcd_of, is_alive, is_stopped, naming, send
 from tests.e2e.split_brain import Recorder
 from tests.support import Addresses
@@ -717,12 +717,15 @@ class Fleet:
         if set(clusters.values()) != {self.founded()[-1]["cluster_id"]}:
             raise SplitBrainError(f"{clusters} serve, and the newest charter is {self.founded()[-1]}")
         revision = max(node.etcd.standing().revision for node in nodes)
-        eventually(
-            lambda: len({node.etcd.hash_at(revision) for node in nodes}) == 1,
-            10,
-            f"all members hold the same at revision {revision}",
-            explain=lambda: str({node.name: node.etcd.hash_at(revision) for node in nodes}),
-        )
+        try:
+            eventually(
+                lambda: len({node.etcd.hash_at(revision) for node in nodes}) == 1,
+                10,
+                f"all members hold the same at revision {revision}",
+                explain=lambda: str({node.name: node.etcd.hash_at(revision) for node in nodes}),
+            )
+        except TooLateError as differ:  # all have answered, again and again
+            raise VerdictError(str(differ)) from differ
 
     def picture(self) -> str:
         """One line per node and one for the members: the world for a failing test."""

@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, Any
 from tests.e2e.gateway import NoAnswerError
 from tests.e2e.harness import Fleet, Node
 from tests.e2e.netns import Network, Way, Weather
-from tests.e2e.patience import eventually, throughout
+from tests.e2e.patience import eventually
 from tests.e2e.recovery import QUICK, others
 
 if TYPE_CHECKING:
@@ -198,12 +198,6 @@ def failing(fleet: Fleet, fault: Callable[[Fleet], None]) -> Iterator[None]:
 
 
 # ---------------------------------------------------------------- claims
-
-
-def unclaimed(fleet: Fleet, during: float) -> None:
-    """No number is claimed or burnt for all this time, so far as the store can be read."""
-    charters = fleet.charters()
-    throughout(lambda: fleet.charters() in (charters, []), during, "no number is claimed")
 
 
 def etcds(nodes: Iterable[Node]) -> list[int | None]:

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Any
 
 from tests.e2e import fragile
 from tests.e2e.gateway import NoAnswerError
-from tests.e2e.ledger import SplitBrainError, VerdictError
+from tests.e2e.ledger import LostWritesError, SplitBrainError, VerdictError
 from tests.e2e.patience import eventually, throughout
 
 if TYPE_CHECKING:
@@ -135,6 +135,15 @@ def append_alone(fleet: Fleet, node: Node) -> None:
     throughout(lambda: True, 0.2, "the leader appends what it is sent")
 
 
+def unclaimed(fleet: Fleet, during: float) -> None:
+    """No number is claimed or burnt for all this time, so far as the store can be read. Raises `VerdictError`."""
+    charters = fleet.charters()
+    try:
+        throughout(lambda: fleet.charters() in (charters, []), during, "no number is claimed")
+    except AssertionError as claimed:
+        raise VerdictError(f"{claimed}: {fleet.charters()[len(charters) :]}") from claimed
+
+
 def replaced(fleet: Fleet, node: Node, ids: dict[str, str], within: float = 60) -> None:
     """The node is a voter under a new id, and the others under their own."""
     eventually(
@@ -163,6 +172,8 @@ def recovered(fleet: Fleet, since: float, number: int, within: float = SERVICE) 
     strong = time.monotonic() - since
     print(f"service back after {back:.1f} s, full strength after {strong:.1f} s")  # noqa: T201 - pytest -rP shows it
     charter = fleet.founded()[-1]
+    if len(fleet.founded()) > number:
+        raise VerdictError(f"{len(fleet.founded())} generations were founded, where {number} would have done")
     assert charter["number"] == number, f"generation {charter['number']} was founded, and not {number}"
     return charter
 
@@ -202,6 +213,12 @@ def check_loss(fleet: Fleet, charter: dict[str, Any], cluster_id: str) -> tuple[
         raise VerdictError(f"by {charter['loss']} the charter says that {len(told)} writes are lost: {len(lost)} are")
     check_told(fleet, charter)
     return lost
+
+
+def check_no_loss(fleet: Fleet, charter: dict[str, Any], cluster_id: str) -> None:
+    """The same, where something has survived that holds every write, as a leader's log does: no loss, told or not."""
+    if lost := check_loss(fleet, charter, cluster_id):
+        raise LostWritesError(lost, ())
 
 
 def convicts(book: Recording, fleet: Fleet) -> bool:

@@ -15,7 +15,7 @@ import pytest
 
 from tests.e2e.gateway import NoAnswerError
 from tests.e2e.patience import eventually, throughout
-from tests.e2e.recovery import QUICK, append_alone, check_loss, destroy, newest, others, recovered
+from tests.e2e.recovery import QUICK, append_alone, check_no_loss, destroy, newest, others, recovered
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -92,7 +92,7 @@ def test_the_last_one_that_stops_without_a_quorum_saves_its_whole_log(new_fleet:
     charter = recovered(fleet, since, 2)
     assert charter["origin"] == "a snapshot"
     assert fleet.leader().etcd.get("tail")
-    assert check_loss(fleet, charter, cluster_id) == ()
+    check_no_loss(fleet, charter, cluster_id)
 
 
 def test_a_stop_of_one_takes_no_final_snapshot_and_does_not_wait(new_fleet: Callable[..., Fleet]) -> None:

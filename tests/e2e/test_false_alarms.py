@@ -21,10 +21,10 @@ from tests.e2e.partitions import (
     Unharmed,
     chain,
     follower_apart,
-    unclaimed,
     voters_ever,
 )
 from tests.e2e.patience import CROWDED, eventually, throughout
+from tests.e2e.recovery import unclaimed
 from tests.e2e.scenes import Scene
 
 if TYPE_CHECKING:

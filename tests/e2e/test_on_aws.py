@@ -11,7 +11,7 @@ from tests import aws
 from tests.e2e.gateway import NoAnswerError
 from tests.e2e.on_aws import OnAws
 from tests.e2e.patience import CROWDED, eventually, throughout
-from tests.e2e.recovery import append_alone, check_loss, newest, recovered, snapshots
+from tests.e2e.recovery import append_alone, check_loss, check_no_loss, newest, recovered, snapshots
 from tests.e2e.scenes import conclude, has_failed
 
 if TYPE_CHECKING:
@@ -114,7 +114,7 @@ def test_a_group_that_is_scaled_to_nothing_ends_soon_and_comes_back_as_it_was(tr
 
     charter = recovered(trio, since, number + 1, within=BIRTH + RECOVERY)
     assert charter["origin"] == "a snapshot"
-    assert check_loss(trio, charter, cluster_id) == ()
+    check_no_loss(trio, charter, cluster_id)
 
 
 def test_a_group_that_is_scaled_to_nothing_without_a_quorum_keeps_what_one_log_alone_holds(trio: OnAws) -> None:
@@ -134,7 +134,7 @@ def test_a_group_that_is_scaled_to_nothing_without_a_quorum_keeps_what_one_log_a
     charter = recovered(trio, since, number + 1, within=BIRTH + RECOVERY)
     assert charter["origin"] == "a snapshot"
     assert trio.serving()[0].etcd.get("tail")
-    assert check_loss(trio, charter, cluster_id) == ()
+    check_no_loss(trio, charter, cluster_id)
 
 
 @pytest.mark.parametrize("count", [1, 2])
@@ -170,7 +170,7 @@ def test_two_of_three_that_are_terminated_leave_the_third_to_go_on_row38(trio: O
 
     charter = recovered(trio, since, number + 1, within=RECOVERY)
     assert charter["origin"] == "a survivor's disk"
-    assert check_loss(trio, charter, cluster_id) == ()
+    check_no_loss(trio, charter, cluster_id)
 
 
 def test_a_group_of_which_every_instance_was_terminated_comes_back_from_its_bucket_row40(fleet: OnAws) -> None:

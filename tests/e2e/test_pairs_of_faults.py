@@ -29,10 +29,9 @@ from tests.e2e.partitions import (
     leader_apart,
     provider_empty,
     store_down,
-    unclaimed,
 )
 from tests.e2e.processes import etcd_binary
-from tests.e2e.recovery import power_off, revive
+from tests.e2e.recovery import power_off, revive, unclaimed
 from tests.e2e.scenes import Scene
 from tests.e2e.test_hostile_cloud import turn
 from tests.e2e.test_hostile_stores import mood_of, turns

@@ -35,10 +35,9 @@ from tests.e2e.partitions import (
     ring,
     store_down,
     term,
-    unclaimed,
 )
 from tests.e2e.patience import CROWDED, eventually, throughout
-from tests.e2e.recovery import both_convict, make_fragile, others, snapshots
+from tests.e2e.recovery import both_convict, make_fragile, others, snapshots, unclaimed
 from tests.e2e.scenes import Scene
 
 if TYPE_CHECKING:

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from tests.e2e.recovery import check_loss, destroy, newest, others, power_off, recovered
+from tests.e2e.recovery import check_loss, check_no_loss, destroy, newest, others, power_off, recovered
 
 if TYPE_CHECKING:
     from tests.e2e.harness import Fleet
@@ -110,4 +110,4 @@ def test_everybody_stopped_and_then_wiped_loses_nothing_row42(trio: Fleet) -> No
     assert codes == [0, 0, 0]
     charter = recovered(trio, since, number + 1)
     assert charter["origin"] == "a snapshot"
-    assert check_loss(trio, charter, cluster) == ()
+    check_no_loss(trio, charter, cluster)

@@ -19,6 +19,7 @@ from tests.e2e.recovery import (
     append_alone,
     arm,
     check_loss,
+    check_no_loss,
     destroy,
     lead,
     make_fragile,
@@ -320,5 +321,5 @@ def test_one_more_fault_in_the_middle(new_fleet: Callable[..., Fleet], course: C
     fleet.healthy(AGAIN)
     founded = fleet.founded()
     assert len(founded) in GENERATIONS[course]
-    lost = check_loss(fleet, founded[-1], founded[0]["cluster_id"])
-    assert not lost or course is not row42_all_stop_and_lose_their_disks
+    check = check_no_loss if course is row42_all_stop_and_lose_their_disks else check_loss
+    check(fleet, founded[-1], founded[0]["cluster_id"])

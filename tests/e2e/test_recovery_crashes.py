@@ -17,6 +17,7 @@ from tests.e2e.recovery import (
     append_alone,
     arm,
     check_loss,
+    check_no_loss,
     destroy,
     make_fragile,
     met,
@@ -98,7 +99,7 @@ def recover_from_c(fleet: Fleet, within: float = 20 + PACE * len(MILESTONES)) ->
     assert charter["by"] == "c"
     for what, effect in MILESTONES.items():
         assert any(re.search(effect, name) for name in met(fleet["c"])), f"not before {what}: {met(fleet['c'])}"
-    check_loss(fleet, charter, cluster)
+    check_no_loss(fleet, charter, cluster)
 
 
 def test_a_survivor_killed_before_each_step_of_a_recovery_finishes_it_row44(fleet: Fleet) -> None:

@@ -13,6 +13,7 @@ from tests.e2e.recovery import (
     QUICK,
     SERVICE,
     check_loss,
+    check_no_loss,
     destroy,
     newest,
     others,
@@ -21,6 +22,7 @@ from tests.e2e.recovery import (
     revive,
     snapshots,
     spoil_snapshot,
+    unclaimed,
 )
 from tests.e2e.scenes import Scene
 
@@ -50,12 +52,6 @@ def hasty(scene: Scene, request: pytest.FixtureRequest) -> Iterator[Fleet]:
     """Three nodes under load that lose patience soon, shared by the tests of this file."""
     with scene.played(request) as fleet:
         yield fleet
-
-
-def unclaimed(fleet: Fleet, during: float) -> None:
-    """No number is claimed or burnt, and nothing is written, for all this time."""
-    charters = fleet.charters()
-    throughout(lambda: fleet.charters() == charters, during, "no number is claimed")
 
 
 def back(fleet: Fleet, number: int, ids: dict[str, str]) -> None:
@@ -131,7 +127,7 @@ def test_without_the_provider_a_proven_loss_waits_for_it_row23(hasty: Fleet) -> 
     unclaimed(hasty, LONGER)
 
     hasty.group.publish()
-    check_loss(hasty, recovered(hasty, since, number + 1), cluster)
+    check_no_loss(hasty, recovered(hasty, since, number + 1), cluster)
 
 
 def test_without_the_store_a_proven_loss_waits_for_it_row27(hasty: Fleet) -> None:
@@ -230,6 +226,20 @@ def test_a_second_cluster_on_the_same_store_waits_and_says_so(hasty: Fleet, new_
     hasty.healthy(within=10)
 
 
+def test_a_written_list_with_an_identity_keeps_its_store_while_it_is_off(new_fleet: Callable[..., Fleet]) -> None:
+    fleet = new_fleet(extra={"asg": {"identity": "production"}}).born()
+    theirs = {"asg": {"identity": "staging"}, "snapshot": {"provider": "file", "dir": str(fleet.store)}}
+    intruder = new_fleet("x", extra=theirs)
+    power_off(fleet.nodes.values())
+
+    intruder.start()
+
+    assert "belongs to production" in intruder["x"].shows("ALIEN", WAITS)
+    fleet.start()
+    fleet.healthy(within=WAITS)
+    assert len(fleet.charters()) == 1
+
+
 def test_a_store_that_the_others_do_not_share_makes_no_second_cluster(new_fleet: Callable[..., Fleet]) -> None:
     fleet = new_fleet(extra=QUICK).born()
     cluster, survivor = newest(fleet)[1], fleet.leader()
@@ -246,7 +256,7 @@ def test_a_store_that_the_others_do_not_share_makes_no_second_cluster(new_fleet:
     power_off(elsewhere)
     use_store(fleet, elsewhere, fleet.store)
     revive(elsewhere)
-    check_loss(fleet, recovered(fleet, since, 2), cluster)
+    check_no_loss(fleet, recovered(fleet, since, 2), cluster)
 
 
 def use_store(fleet: Fleet, nodes: list[Node], store: Path) -> None:
@@ -298,4 +308,4 @@ def test_disks_of_an_earlier_generation_that_come_back_never_serve_row38(new_fle
     fleet.healthy(within=90)
     first = {voter["incarnation"] for voter in fleet.founded()[0]["founders"]}
     assert first.isdisjoint(node.stamp()["incarnation"] for node in gone)
-    check_loss(fleet, charter, cluster)
+    check_no_loss(fleet, charter, cluster)

@@ -16,6 +16,7 @@ from tests.e2e.recovery import (
     append_alone,
     arm,
     check_loss,
+    check_no_loss,
     damage,
     destroy,
     lead,
@@ -55,7 +56,7 @@ def test_a_group_that_grows_in_the_middle_of_a_recovery_is_grown_after_it_row37(
 
     charter = recovered(fleet, since, 2)
     assert (charter["by"], len(fleet.members())) == (survivor.name, 5)
-    check_loss(fleet, charter, cluster)
+    check_no_loss(fleet, charter, cluster)
 
 
 @pytest.mark.timeout(600)
@@ -73,7 +74,7 @@ def test_a_group_that_shrinks_to_one_in_the_middle_of_a_recovery_row37(new_fleet
 
     charter = recovered(fleet, since, 2, within=WORD)
     assert charter["by"] == survivor.name
-    check_loss(fleet, charter, cluster)
+    check_no_loss(fleet, charter, cluster)
 
 
 def test_of_two_survivors_the_one_with_the_longer_log_is_taken_row39(new_fleet: Callable[..., Fleet]) -> None:
@@ -108,7 +109,7 @@ def test_all_nodes_that_come_back_with_other_addresses_lose_nothing_row41(new_fl
 
     charter = recovered(fleet, since, 2)
     assert (charter["by"], charter["loss"]) == ("b", None)
-    assert check_loss(fleet, charter, cluster) == ()
+    check_no_loss(fleet, charter, cluster)
 
 
 def wal(node: Node) -> list[Path]:

@@ -20,6 +20,7 @@ from tests.e2e.recovery import (
     STRENGTH,
     arm,
     check_loss,
+    check_no_loss,
     destroy,
     make_fragile,
     met,
@@ -30,9 +31,10 @@ from tests.e2e.recovery import (
     revive,
     snapshots,
     spoil_the_database,
+    unclaimed,
 )
 from tests.e2e.test_hostile_stores import mood_of, turns
-from tests.e2e.test_recovery_never_wrongly import LONGER, WAITS, read_only, unclaimed, writable
+from tests.e2e.test_recovery_never_wrongly import LONGER, WAITS, read_only, writable
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable
@@ -141,7 +143,7 @@ def test_where_a_generation_died_at_birth_the_voters_before_it_are_awaited_trace
     other.revive()
     charter = recovered(fleet, since, 3, within=2 * SERVICE)
     assert charter["by"] == other.name
-    assert check_loss(fleet, charter, cluster) == ()
+    check_no_loss(fleet, charter, cluster)
 
 
 def mislay(nodes: Iterable[Node]) -> None:
@@ -195,7 +197,7 @@ def test_nothing_that_was_done_for_a_burnt_number_counts_for_the_next_trace09_tr
     turns(fleet)
     charter = recovered(fleet, since, 3, within=2 * SERVICE)
     assert charter["by"] == "a"
-    assert check_loss(fleet, charter, cluster) == ()
+    check_no_loss(fleet, charter, cluster)
 
 
 def test_a_log_that_was_read_before_its_node_froze_does_not_count_trace10(new_fleet: Callable[..., Fleet]) -> None:
@@ -217,7 +219,7 @@ def test_a_log_that_was_read_before_its_node_froze_does_not_count_trace10(new_fl
     paused.ask("resume")
     charter = recovered(fleet, since, 2)
     assert charter["by"] == paused.name
-    assert check_loss(fleet, charter, cluster) == ()
+    check_no_loss(fleet, charter, cluster)
 
 
 def test_a_generation_that_lies_beside_an_empty_disk_is_not_lost_trace20(new_fleet: Callable[..., Fleet]) -> None:

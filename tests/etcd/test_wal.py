@@ -404,7 +404,10 @@ async def write(server: Server, count: int, size: int) -> None:
         await asyncio.gather(*(writer() for _ in range(8)))
 
 
-async def test_a_killed_etcds_log_says_what_etcd_said(lone: Server) -> None:
+async def test_a_killed_etcds_log_says_what_etcd_said(
+    each_etcd: Binaries, addresses: Addresses, tmp_path: Path
+) -> None:
+    (lone,) = founders(each_etcd.etcd, addresses.several(1), tmp_path)
     client = EtcdClient()
     async with serving([lone], client):
         await write(lone, 100, 50)
