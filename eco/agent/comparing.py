@@ -89,7 +89,7 @@ class Comparing:
         self._not_before = self.now() + (self.interval if said is Agreement.SAME else min(self.interval, AGAIN))
         self.care.note(compared=compared)
         if said is not Agreement.UNKNOWN:
-            self.care.note(suspects=suspects(compared[-1], voters), judges=True)
+            self.care.note(suspects=suspects(compared[-1], voters), judges=True, judged_at=self.now())
         self.changed()
 
     def _due(self, view: View) -> bool:
@@ -98,8 +98,10 @@ class Comparing:
         if not (view.o.upkeep.window or view.corrupt or disputed(view)):
             return False
         settled = self._led is not None and self.now() - self._led >= min(SETTLED, self.interval)
-        alike = len({minor(version) for version in view.versions}) == 1
-        return settled and alike and {member.id for member in view.voters} <= view.healthy and not view.o.intent.paused
+        alike = len({minor(version) for version in view.versions if version}) <= 1
+        # Under CORRUPT nobody can write, and a majority is enough to name who differs.
+        present = view.corrupt or {member.id for member in view.voters} <= view.healthy
+        return settled and alike and present and not view.o.intent.paused
 
     async def _compare(self, view: View) -> Comparison:
         """The digests at my revision of this moment, mine the last."""

@@ -107,6 +107,7 @@ class Answer(Struct, frozen=True):
     authority: int = 0
     suspects: tuple[str, ...] = ()
     lost: LossLine | None = None
+    unknown: dict[str, str] = {}
 
     @property
     def leads(self) -> bool:

@@ -2,6 +2,7 @@
 
 import asyncio
 import os
+from collections.abc import Iterator
 from typing import Annotated
 
 import typer
@@ -9,15 +10,17 @@ import typer
 from eco.cli.console import Output, fail, say, say_json
 from eco.cli.exits import Exit
 from eco.cli.options import DEFAULT, ConfigOption, OutputOption, configuration
-from eco.cli.survey import Seen, ask_all
+from eco.cli.survey import Answer, Seen, ask_all
 from eco.cli.text import printable
 from eco.cli.whereabouts import everybody
 from eco.config import Config
+from eco.core.decision import Situation
 from eco.core.seeding import listed
 from eco.core.setups import minor
 from eco.core.sight import Known
 from eco.core.upgrades import Node, Plan
 from eco.core.upgrades import plan as planned
+from eco.core.upkeep import refusing
 from eco.errors import EcoError
 from eco.etcd.install import Version, find
 from eco.etcd.obtain import PINNED
@@ -97,5 +100,17 @@ def _node(seen: Seen) -> Node:
     if not isinstance(seen.answer, Known):
         return Node(seen.name, "", serves=False)
     answer = seen.answer.value
-    alarms = tuple(alarm for alarm in answer.alarms if "NOSPACE" in alarm or "CORRUPT" in alarm)
-    return Node(answer.name, answer.etcd, answer.leads, answer.serving and not answer.is_learner, alarms)
+    serves = answer.serving and not answer.is_learner
+    return Node(answer.name, answer.etcd, answer.leads, serves, tuple(_obstacles(answer)))
+
+
+def _obstacles(answer: Answer) -> Iterator[str]:
+    """What its page shows of those that the agents go by (`eco.core.renewal.obstacle`)."""
+    yield from (alarm for alarm in answer.alarms if refusing([alarm]))
+    if answer.serving and answer.situation != Situation.SERVING.value:
+        yield f"it is {answer.situation}"
+    for fact, word in (("provider", "provider"), ("registry", "store")):
+        if fact in answer.unknown:
+            yield f"the {word} cannot be asked: {answer.unknown[fact]}"
+    if answer.leads and answer.desired not in {None, len(answer.members)}:
+        yield f"there are {len(answer.members)} members, and {answer.desired} are desired"

@@ -212,7 +212,7 @@ def _start(view: View, memory: Memory, policy: Policy, because: str) -> Step:
         return Hold("my database is being rewritten without its free room: etcd is started again after that")
     if isinstance(process, Stopped) and process.not_before > view.o.now:
         return Hold(f"etcd ended ({process.words}); next try in {process.not_before - view.o.now:.0f} s")
-    if doubt := setback.doubt(view) or forgetting.outvoted(view, memory, policy):
+    if doubt := view.leap or setback.doubt(view) or forgetting.outvoted(view, memory, policy):
         return Hold(doubt)
     return Start(f"{because}: start it")
 

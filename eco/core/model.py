@@ -435,7 +435,7 @@ class Stamp(Struct, frozen=True):
     `pledge` forbids the start of this data set, `side` is what is being made ready beside it, and `discarded` are the
     incarnations of earlier such ones, which will never be: a create that came late may have founded from one.
     `unsynced` is what etcd said when the disk failed to keep what it wrote: it may read well and be gone after a power
-    cut.
+    cut. `etcd` is the version that has last served on this data set.
     """
 
     name: str
@@ -455,6 +455,7 @@ class Stamp(Struct, frozen=True):
     side: Side | None = None
     discarded: tuple[str, ...] = ()
     unsynced: str = ""
+    etcd: str = ""
     version: int = 1
 
     @property
@@ -632,7 +633,8 @@ class Upkeep(Struct, frozen=True):
     when the newest snapshot was last known to hold everything, on the observation's clock; `saves`: there are any.
     `passed` are generation and raft index of a snapshot that goes further than the very cluster that it was taken of.
     `contested`: somebody else counts in the registry as the leader's agent, while I am that. `suspects` are the members
-    whose data is in doubt; `judges`: by my own comparison, since I lead.
+    whose data is in doubt; `judges`: by my own comparison, since I lead, the last of which that came to a result
+    was at `judged_at`.
     """
 
     rewriting: bool = False
@@ -646,6 +648,7 @@ class Upkeep(Struct, frozen=True):
     passed: tuple[int, int] = (0, 0)
     contested: bool = False
     judges: bool = False
+    judged_at: float = 0.0
     suspects: tuple[Id, ...] = ()
 
 
@@ -746,6 +749,8 @@ class Report(Struct, frozen=True):
     """The members whose data may be wrong."""
     judges: bool = False
     """It knows that by its own comparison, since it leads."""
+    quota: int = 0
+    """Bytes that its database may have before etcd refuses writes; each node's own disk may decide that."""
 
 
 # ---------------------------------------------------------------- the whole

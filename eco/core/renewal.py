@@ -173,8 +173,8 @@ def alarms(view: View) -> tuple[str, ...]:
 
 
 def unfit(view: View) -> str:
-    """My etcd's last words, where it has ended on settings that no etcd has served with here."""
+    """My etcd's last words, where it has ended on settings that none has served with here, or why it is not tried."""
     process = view.o.process
     if not isinstance(process, Stopped) or not process.untried:
-        return ""
+        return view.leap
     return f"{listed([*process.untried])}: {process.words}"

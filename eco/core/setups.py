@@ -56,9 +56,22 @@ def objection(then: str, now: str, members: Iterable[str], allowed: str = "") ->
         return f"etcd {then} runs and {now} is configured: etcd never goes back by a minor version{unless}"
     versions = (then, *members)
     oldest = min(versions, key=minor)
-    if new > (minor(oldest)[0], minor(oldest)[1] + 1):
+    if new > _after(oldest):
         return f"etcd {now} is configured and {oldest or 'an unknown one'} runs: etcd goes up by one minor version"
     return next(filter(None, (unsound(each, new) for each in versions)), "")
+
+
+def leap(served: str, now: str) -> str:
+    """Why version `now` is not started on data with which `served` was the last to serve; "" when it may be. The way
+    back etcd refuses by itself, and harms nothing by trying."""
+    if not served or minor(now) <= (between := _after(served)):
+        return ""
+    return f"etcd {now} is configured and my data is of {served}: go to {between[0]}.{between[1]} first, on every node"
+
+
+def _after(version: str) -> tuple[int, int]:
+    major, number = minor(version)
+    return major, number + 1
 
 
 def unsound(version: str, goal: tuple[int, int]) -> str:

@@ -24,6 +24,7 @@ class Node(Struct, frozen=True):
     leads: bool = False
     serves: bool = True
     alarms: tuple[str, ...] = ()
+    """Whatever else it tells that keeps its etcd from being started anew."""
 
 
 class Plan(Struct, frozen=True):

@@ -83,9 +83,13 @@ def _at_quota(status: MemberStatus, quota: int, *, full: bool) -> bool:
     return status.db_size >= ROOM * quota and enough
 
 
+def _used(status: MemberStatus) -> int:
+    return status.db_in_use or status.db_size
+
+
 def _filled(status: MemberStatus, quota: int) -> bool:
     """Whether what is in use alone leaves no room."""
-    return (status.db_in_use or status.db_size) >= ROOM * quota
+    return _used(status) >= ROOM * quota
 
 
 def _wasteful(status: MemberStatus, policy: Policy) -> bool:
@@ -124,14 +128,14 @@ def relief(view: View, compacted: int) -> Relief | None:
         return None
     said = {view.name_of(member): view.status_of(member.id) for member in view.voters}
     # Who does not tell may never come back. If it does, and is full, it raises the alarm again.
-    known = {name: status for name, status in said.items() if status is not None}
-    if all(status.db_size < ROOM * view.quota for status in known.values()):
+    known = {name: (status, view.quota_of(name)) for name, status in said.items() if status is not None}
+    if all(status.db_size < ROOM * quota for status, quota in known.values()):
         return Disarm()
-    used = max(status.db_in_use or status.db_size for status in known.values())
-    if used >= TIGHT * view.quota and view.mine.mine.revision > compacted:
+    used, quota = max(((_used(status), quota) for status, quota in known.values()), key=lambda it: it[0] / it[1])
+    if used >= TIGHT * quota and view.mine.mine.revision > compacted:
         return Compact(view.mine.mine.revision)
-    if filled := sorted(name for name, status in known.items() if _filled(status, view.quota)):
-        size = f"{used // MIB} of {view.quota // MIB} MiB"
+    if filled := sorted(name for name, database in known.items() if _filled(*database)):
+        size = f"{used // MIB} of {quota // MIB} MiB"
         return Await(f"the keys themselves fill {', '.join(filled)} ({size}): delete some, or raise etcd.backend-quota")
     waits = "no database is rewritten until etcd's new settings are in force, or taken back"
     return Await(waits if view.outdated else "the members' databases are rewritten, one after the other")

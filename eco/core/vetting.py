@@ -173,7 +173,7 @@ def _start(step: Start, view: View) -> str:
         return "I3: the data is of another cluster"
     if view.doubled or (view.generation and view.generation < view.newest and not view.reunited):
         return "I3: a newer generation was founded, or this very member runs elsewhere"
-    return _whose(disk, view)
+    return f"I6: {view.leap}" if view.leap else _whose(disk, view)
 
 
 def _whose(disk: Disk, view: View) -> str:

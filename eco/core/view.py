@@ -39,6 +39,7 @@ from eco.core.model import (
     Voter,
 )
 from eco.core.quorum import majority
+from eco.core.setups import leap
 from eco.core.sight import Known
 
 
@@ -770,11 +771,23 @@ class View:
         return self.setups is not None and self.setups[0].etcd != self.setups[1].etcd
 
     @property
+    def leap(self) -> str:
+        """Why the etcd that is configured is too new for my data; "" when it is not, or one runs."""
+        if self.disk is None or not isinstance(self.o.setup, Known) or isinstance(self.o.process, Running):
+            return ""
+        return leap(self.disk.stamp.etcd, self.o.setup.value.etcd)
+
+    @property
     def quota(self) -> int:
         """Bytes that my database may have: what etcd was started with, else what it would be, else its default."""
         then = self.o.process.setup if isinstance(self.o.process, Running) else None
         now = self.o.setup.value if isinstance(self.o.setup, Known) else None
         return next((setup.quota for setup in (then, now) if setup is not None and setup.quota), DEFAULT_QUOTA)
+
+    def quota_of(self, name: str) -> int:
+        """The same of any node; mine where its agent does not tell."""
+        report = self.reports.get(name)
+        return report.quota if report is not None and report.quota else self.quota
 
     @property
     def cramped(self) -> str:

@@ -167,6 +167,9 @@ class Metrics:
             }
             yield _gauge("eco_etcd_alarm", "1 for an alarm that etcd has raised.", raised, ("alarm",))
             yield _gauge("eco_members_doubted", "Voters whose data may be wrong.", {(): len(disputed(view_of(o)))})
+        if o.upkeep.judges:
+            age = max(0.0, o.now - o.upkeep.judged_at)
+            yield _gauge("eco_comparison_age_seconds", "Since the members' data was last compared.", {(): age})
 
     def _of_the_generation(self, o: Observation) -> Iterator[Metric]:
         """Of my data, of what the newest founding may have lost, and of what is being made ready."""

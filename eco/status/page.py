@@ -86,6 +86,7 @@ class InstanceRow(Struct, frozen=True):
     rewriting: bool = False
     doubted: bool = False
     """Its data differs from that of other members, and may be the wrong one."""
+    quota: int = 0
 
 
 class Founding(Struct, frozen=True):
@@ -147,8 +148,6 @@ class Page(Struct, frozen=True):
     instances: tuple[InstanceRow, ...] = ()
     recent: tuple[Told, ...] = ()
     """The last decisions, the newest first."""
-    quota: int | None = None
-    """Bytes that a database may have before etcd refuses writes."""
     unknown: Mapping[str, str] = field(default_factory=dict)
 
 
@@ -210,7 +209,6 @@ def compose(  # noqa: PLR0913 -- what the two values do not say, each by its nam
         members=_member_rows(seen) if seen is not None else (),
         instances=_instance_rows(o, report),
         recent=recent,
-        quota=view_of(o).quota,
         unknown=unknown(o),
     )
 
@@ -298,6 +296,7 @@ def _report(o: Observation, d: Decision, holding: Holding, *, volume: str, waiti
         listed=view.wanted,
         suspects=o.upkeep.suspects,
         judges=o.upkeep.judges,
+        quota=view.quota,
     )
 
 
@@ -416,6 +415,7 @@ def _instance_rows(o: Observation, mine: Report) -> tuple[InstanceRow, ...]:
                 serving=isinstance(sight, Known) and sight.value.serving,
                 rewriting=isinstance(sight, Known) and sight.value.rewriting,
                 doubted=instance.name in doubted,
+                quota=sight.value.quota if isinstance(sight, Known) else 0,
             )
         )
     return tuple(rows)

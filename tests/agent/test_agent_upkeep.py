@@ -18,8 +18,8 @@ from eco.core.sight import Known
 from eco.errors import Unavailable
 from eco.etcd.client import EtcdClient
 from eco.etcd.filling import shares
-from tests.core.test_renewal import leader
-from tests.core.test_upkeep import OPEN
+from tests.core.test_renewal import leader, without
+from tests.core.test_upkeep import OPEN, with_database
 from tests.core.worlds import observation
 from tests.etcd.servers import founders, serving
 
@@ -95,9 +95,9 @@ class Told:
         return self.digests[name], len(self.asked) * self.compacts
 
 
-async def compared(members: Told) -> tuple[m.Comparison, ...]:
+async def compared(members: Told, world: m.Observation | None = None) -> tuple[m.Comparison, ...]:
     care, now = Care(), 0.0
-    o = replace(observation(leader), upkeep=OPEN)
+    o = replace(world or observation(leader), upkeep=OPEN)
     assert isinstance(o.mine, Known)
     listed = tuple(replace(one, client_urls=(f"http://{one.name}:2379",)) for one in o.mine.value.members)
     o = replace(o, mine=Known(replace(o.mine.value, members=listed)), now=0.0)
@@ -127,6 +127,15 @@ async def test_members_are_compared_one_by_one_the_leader_last_and_twice_where_t
     same.compacts = 1
     (meanwhile,) = await compared(same)
     assert agreement(meanwhile, voters) is Agreement.UNKNOWN, "its history is another with every answer"
+
+
+@pytest.mark.parametrize(("errors", "who"), [((), []), (("memberID:1 alarm:CORRUPT ",), ["b", "c", "a"])])
+async def test_a_silent_member_is_awaited_unless_nobody_can_write(errors: tuple[str, ...], who: list[str]) -> None:
+    o, members = with_database(observation(leader), 1, 1, *errors), Told(a="1", b="1")
+
+    await compared(members, replace(o, mine=without(o, "mc")))
+
+    assert members.asked == who
 
 
 async def test_a_member_that_never_comes_to_the_revision_of_the_others_is_another_one() -> None:

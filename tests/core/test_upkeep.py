@@ -163,6 +163,19 @@ def test_a_person_is_told_where_the_keys_themselves_fill_it() -> None:
     assert "the keys themselves fill a, b, c" in told.because
 
 
+def test_each_database_is_held_against_the_quota_of_its_own_node() -> None:
+    """By mine there is room, and the alarm would be taken back and raised again for ever."""
+    o = with_database(observation(leader), GIB, GIB, *FULL, revision=7)
+    report = o.peers["b"]
+    assert isinstance(report, Known)
+    view = View(replace(o, peers={**o.peers, "b": Known(replace(report.value, quota=GIB))}))
+
+    assert room.relief(view, 0) == room.Compact(7)
+    told = room.relief(view, 7)
+    assert isinstance(told, room.Await)
+    assert "the keys themselves fill b (1024 of 1024 MiB)" in told.because
+
+
 def test_what_fills_a_database_is_either_free_to_be_given_back_or_a_persons_matter() -> None:
     for size in range(90, 101):
         for used in range(80, size + 1):

@@ -130,13 +130,14 @@ STORIES: dict[str, tuple[Series, set[str]]] = {
 
 
 def played(series: Series, firing: set[str]) -> dict[str, Any]:
-    """A test of promtool's: after two hours of this, these alerts fire and no others."""
+    """A test of promtool's: after two hours of this, these alerts fire and no others; where none does, none has."""
+    alerts = 'ALERTS{alertstate="firing"}'
     return {
         "interval": "1m",
         "input_series": [{"series": name, "values": values} for name, values in series.items()],
         "promql_expr_test": [
             {
-                "expr": 'group by (alertname) (ALERTS{alertstate="firing"})',
+                "expr": f"group by (alertname) ({alerts if firing else f'max_over_time({alerts}[2h])'})",
                 "eval_time": "2h",
                 "exp_samples": [{"labels": f'{{alertname="{alert}"}}', "value": 1} for alert in sorted(firing)],
             }
@@ -151,6 +152,22 @@ def test_each_alert_fires_in_its_situation_and_in_no_other(promtool: Callable[..
     )
 
     done = promtool("test", "rules", tmp_path / "stories.json")
+
+    assert done.returncode == 0, done.stdout + done.stderr
+
+
+@pytest.mark.parametrize(("days", "severities"), [(3, ["warning"]), (0.5, ["critical"])])
+def test_a_certificate_wakes_somebody_on_its_last_day_only(
+    promtool: Callable[..., Any], tmp_path: Path, days: float, severities: list[str]
+) -> None:
+    test = played(trio(certificate=ending(days)), {"EcoCertificateEnds"})
+    test["promql_expr_test"][0] |= {
+        "expr": 'group by (severity) (ALERTS{alertstate="firing"})',
+        "exp_samples": [{"labels": f'{{severity="{each}"}}', "value": 1} for each in severities],
+    }
+    (tmp_path / "one.json").write_text(json.dumps({"rule_files": [str(RULES)], "tests": [test]}))
+
+    done = promtool("test", "rules", tmp_path / "one.json")
 
     assert done.returncode == 0, done.stdout + done.stderr
 

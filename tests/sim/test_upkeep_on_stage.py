@@ -9,8 +9,9 @@ import pytest
 from eco.core.model import Presence
 from eco.errors import Refused
 from eco.etcd.install import Version
-from eco.sim.stage import healthy, seeded
+from eco.sim.stage import CLUSTER, healthy, seeded
 from eco.sim.strangers import pester
+from eco.snapshots.naming import manifest_key
 from tests.sim.stories import LONG, WELL, followers, founded, leader, serving, told, wipe
 
 if TYPE_CHECKING:
@@ -149,3 +150,43 @@ def test_an_upgrade_begins_with_a_snapshot_however_young_the_last_one_is_and_end
         assert len(upgraded()) == 3
 
     told("abc", story)
+
+
+def test_an_etcd_that_skips_a_minor_version_is_not_started_after_a_crash_either() -> None:
+    async def story(stage: Stage) -> None:
+        await stage.for_seconds(30)
+        crashes, major, number = followers(stage)[0], stage.etcd.major, stage.etcd.minor
+        stage.etcd = Version(major, number + 2, 0)
+        crashes.configure({})
+        await stage.for_seconds(30)
+
+        crashes.kill_etcd()
+        await stage.for_seconds(LONG)
+
+        agent = leader(stage).agent
+        assert crashes.process is None
+        assert agent is not None
+        assert agent.page is not None
+        assert f"go to {major}.{number + 1} first" in "".join(agent.page.alarms)
+        stage.etcd = Version(major, number + 1, 0)
+        crashes.configure({})
+        await stage.until(healthy("abc"), WELL, "the next minor version is started")
+
+    told("abc", story)
+
+
+def test_a_manifest_that_was_read_wrongly_once_costs_no_snapshot() -> None:
+    async def story(stage: Stage) -> None:
+        await stage.until(lambda _: len(stage.snapshots) == 2, WELL, "backed up twice")
+        newest = max(stage.snapshots)
+
+        stage.store.corrupt.add(f"{CLUSTER}/{manifest_key(newest)}")
+        for machine in stage.machines.values():
+            wipe(machine)
+        await stage.until(lambda _: bool(stage.store.misread), WELL, "it is read wrongly")
+        stage.store.corrupt.clear()
+
+        await stage.until(founded(2), WELL, "recovered")
+        assert stage.judge.charters[2].source == newest
+
+    told("abc", story, snapshots_every=60, loses=True)

@@ -2,14 +2,17 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Any
+import asyncio
+from typing import TYPE_CHECKING, Any, Literal
 
 import pytest
 from axe_playwright_python.async_playwright import Axe
 from msgspec.structs import replace
 
 from eco.core.steps import Hold
+from eco.status.sheet import Reader, sheet
 from tests.status.browser import MISSING, browser, chromium
+from tests.status.situations import page as prepared
 from tests.status.test_status_api import TOKEN, Agent
 from tests.status.wire import serving
 from tests.status.worlds import decision, page_of
@@ -51,12 +54,12 @@ async def test_the_page_in_a_browser() -> None:
 
 
 async def follows(page: Page, agent: Agent) -> None:
-    """What changes is changed in place: who is at a button stays there."""
+    """What changes is changed in place: who is at a button stays there, whatever comes to stand above it."""
     await page.get_by_role("link", name="Sign in").click()
     button = page.locator("summary", has_text="Take a snapshot")
     await button.focus()
     await page.keyboard.press("Enter")
-    agent.page = page_of(d=decision(step=Hold("b has caught up")))
+    agent.page = page_of(d=decision(step=Hold("b has caught up"), alarms=("the first one",)))
     await page.locator("#node-a", has_text="b has caught up").wait_for()
     assert await button.evaluate("it => it === document.activeElement && it.parentElement.open")
 
@@ -110,3 +113,14 @@ async def test_a_page_whose_agent_is_gone_says_so_and_can_still_be_read() -> Non
             page = await opened(running, server.port)
         await page.get_by_text("its agent does not answer any more").wait_for()
         await reads_well(page)
+
+
+@pytest.mark.parametrize("scheme", ["light", "dark"])
+async def test_bad_days_read_as_well_as_good_ones(scheme: Literal["light", "dark"]) -> None:
+    """Between them these have every colour, an alarm, and the buttons."""
+    days = [await asyncio.to_thread(prepared, name) for name in ("no-quorum", "paused", "full")]
+    async with browser() as running:
+        page = await running.new_page(color_scheme=scheme)
+        for day in days:
+            await page.set_content(sheet(day, Reader(still=True, may_ask=True)).decode(), timeout=PATIENCE)
+            await reads_well(page)

@@ -11,7 +11,7 @@ from msgspec.structs import replace
 from prometheus_client.parser import text_string_to_metric_families
 
 from eco.core.decision import Situation
-from eco.core.model import Cluster, Loss, RegistryView, Running, Stopped
+from eco.core.model import Cluster, Loss, RegistryView, Running, Stopped, Upkeep
 from eco.core.sight import Known, Unknown
 from eco.core.steps import AddSelf
 from eco.status.backup import Backup
@@ -196,7 +196,8 @@ def test_every_metric_is_explained_with_its_labels_and_no_other() -> None:
     rows = re.findall(r"^\| `(eco_[a-z_]+)(?:\{([^}]*)\})?` \|", DOCUMENT.read_text(), re.MULTILINE)
     explained = {name: tuple(sorted(filter(None, labels.split(",")))) for name, labels in rows}
     exported: dict[str, tuple[str, ...]] = {}
-    for name, labels in samples(measured(reseeded())) | samples(measured(recovering())):
+    judging = reseeded(upkeep=Upkeep(judges=True))
+    for name, labels in samples(measured(judging)) | samples(measured(recovering())):
         base = re.sub(r"_(bucket|sum|count)$", "", name)
         kept = tuple(sorted(label for label, _ in labels if label != "le"))
         if base.startswith("eco_"):

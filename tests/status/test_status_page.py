@@ -83,6 +83,7 @@ def test_the_report_is_what_disk_etcd_intent_and_decision_say() -> None:
         ticket="b",
         waiting=True,
         progress=619,
+        quota=2 << 30,
     )
 
 

@@ -71,21 +71,16 @@ def sheet(page: Page, reader: Reader = ANYBODY, *, age: float = 0.0) -> bytes:
     """The page as an HTML document, `age` seconds after the look that it shows."""
     report, everybody = page.report, nodes(page)
     told = verdict(page, everybody)
-    main = "".join(
-        (
-            headline(everybody, told),
-            notes(page),
-            cards(page, everybody, tls=reader.tls),
-            '<div class="columns">',
-            backups(page),
-            certificates(page),
-            facts(page),
-            unknown(page),
-            "</div>",
-            decisions(page),
-            controls(page, may_ask=reader.may_ask, here=reader.here, tls=reader.tls),
-        )
+    parts = (
+        headline(everybody, told),
+        notes(page),
+        cards(page, everybody, tls=reader.tls),
+        f'<div class="columns">{backups(page)}{certificates(page)}{facts(page)}{unknown(page)}</div>',
+        decisions(page),
+        controls(page, may_ask=reader.may_ask, here=reader.here, tls=reader.tls),
     )
+    # The script renews by position: a part that comes must not move those after it, and the focus in them.
+    main = "".join(part or "<div hidden></div>" for part in parts)
     return _document(
         f"{told.says} · {report.cluster}",
         _top(page, reader, age) + f"<main>{main}</main>" + _end(page),

@@ -87,7 +87,7 @@ def _figures(node: Node, page: Page, *, tls: bool) -> Iterator[tuple[str, str]]:
     if node.lag is not None:
         yield "Behind", f"{node.lag} entries" if node.lag > 1 else "in step"
     if member is not None and member.db_size is not None:
-        yield "Database", _fill(member.db_size, page.quota)
+        yield "Database", _fill(member.db_size, instance.quota if instance is not None else 0)
     if member is not None and member.version:
         yield "etcd", text(member.version)
     if instance is not None and instance.address:
@@ -101,8 +101,8 @@ def _figures(node: Node, page: Page, *, tls: bool) -> Iterator[tuple[str, str]]:
             yield "Zone", text(instance.zone)
 
 
-def _fill(used: int, quota: int | None) -> str:
-    """How much of its quota a database fills."""
+def _fill(used: int, quota: int) -> str:
+    """How much of its quota a database fills, where its agent tells that."""
     if not quota:
         return size(used)
     part = min(1.0, used / quota)
