@@ -38,6 +38,10 @@ LENGTH = 1800.0
 """Seconds that a play takes, at least."""
 OPERATOR = 250.0
 """Seconds for which a person waits and looks before he says something."""
+GROWN = 20.0
+"""Seconds from which on a fault finds a cluster that serves; the birth is not awaited for an earlier one."""
+EARLY, BIRTH = 7, 3
+"""One of so many seeds begins its faults within the seconds that a birth takes."""
 LASTS = (2.0, 12.0, 40.0, 40.0, 200.0, 600.0)
 GAPS = (0.0, 0.0, 3.0, 15.0, 60.0, 200.0)
 LATER = (0.0, 60.0, 200.0, 300.0)
@@ -68,6 +72,11 @@ class Plan(Struct, frozen=True):
     healing: bool
     """In the end all is well again, and the cluster has to be, too; else there is chaos to the end."""
 
+    @property
+    def early(self) -> bool:
+        """Whether the first fault strikes while the cluster is being born."""
+        return any(fault.at < GROWN for fault in self.faults)
+
     def __str__(self) -> str:
         """All of it, a fault a line."""
         mode = "liveness" if self.healing else "safety"
@@ -93,7 +102,9 @@ def drawn(seed: int) -> Plan:
     """The plan of a seed."""
     dice = random.Random(f"plan of {seed}")  # noqa: S311 - reproducible, not secret
     kinds = dice.sample([*FAULTS, "ruin", "ruin"], dice.randrange(3, 10))
-    at, faults = 20.0 + dice.choice(GAPS), list[Fault]()
+    at, faults = GROWN + dice.choice(GAPS), list[Fault]()
+    if seed % EARLY == EARLY - 1:
+        at = dice.randrange(BIRTH * 10) / 10
     healing, least = dice.random() < 0.8, dice.randrange(5, 14)  # noqa: PLR2004 - mostly
     while len(faults) < least or (not healing and at < LENGTH):
         faults.append(Fault(at, dice.choice(kinds), dice.randrange(1 << 30), dice.choice(LASTS)))
@@ -169,7 +180,8 @@ class Chaos:
         """From the birth to the end."""
         stage, plan = self.stage, self.plan
         stage.start()
-        await stage.until(serving(plan.names), BORN, "born")
+        if not plan.early:
+            await stage.until(serving(plan.names), BORN, "born")
         for fault in plan.faults:
             await stage.for_seconds(max(0.0, fault.at - stage.loop.time()))
             self.begin(fault)

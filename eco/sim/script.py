@@ -237,13 +237,13 @@ class Script(Struct, frozen=True):
 
 def of_plan(plan: Plan) -> Script:
     """A plan of the chaos as a scenario, which plays the same."""
-    begins = Sentence(Do(Verb.START, tuple(plan.names))), Sentence(Expect(Healthy(tuple(plan.names)), WITHIN))
+    born = () if plan.early else (Sentence(Expect(Healthy(tuple(plan.names)), WITHIN)),)
     strikes = (Sentence(Strike(fault.kind, fault.lasts, fault.dice), fault.at) for fault in plan.faults)
     ends = (Sentence(Do(Verb.HEAL)),) if plan.healing else ()
     settings = Settings(
         recovery="safest" if plan.policy.recovery_waits else "available", snapshot_interval=plan.snapshots_every
     )
-    sentences = (*begins, *strikes, *ends, Sentence(Wait(TAIL), PLAYED))
+    sentences = (Sentence(Do(Verb.START, tuple(plan.names))), *born, *strikes, *ends, Sentence(Wait(TAIL), PLAYED))
     return Script(tuple(plan.names), sentences, settings, plan.seed)
 
 
