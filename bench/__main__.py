@@ -105,13 +105,13 @@ def main() -> int:
     """Run what was asked for, and tell it as a table and as JSON; 1 when something is beyond reason."""
     parser = argparse.ArgumentParser(prog="python -m bench", description="eco and its peers side by side")
     parser.add_argument("--only", choices=KINDS, nargs="+", default=list(KINDS), metavar="NAME", help=", ".join(KINDS))
-    parser.add_argument("--n", type=int, help="rounds of each; 10, or 3 where it has to be quick")
+    parser.add_argument("--n", type=int, help="rounds of each; 20, or 3 where it has to be quick")
     parser.add_argument("--size", type=int, default=512, help="MiB that are written into the large database")
     parser.add_argument("--json", type=Path, help="keep all samples there, and count those that it holds; else in dist")
     parser.add_argument("--quick", action="store_true", help="a smoke test of a few minutes")
     asked = parser.parse_args()
     scale = SMOKE if asked.quick else replace(Scale(), size=asked.size << 20)
-    rounds = asked.n or (3 if asked.quick else 10)
+    rounds = asked.n or (3 if asked.quick else 20)
     for package in ("eco", "providers", "snapshot"):  # as an installation does, before anything is timed
         compileall.compile_dir(Path(__file__).parent.parent / package, quiet=1)
     signal.signal(signal.SIGTERM, lambda *_: sys.exit("told to stop"))  # in order: nothing is left to run

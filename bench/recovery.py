@@ -243,8 +243,8 @@ class Survivor(Phased):
 
 
 class FromStore(Phased):
-    """All destroyed, to the first acknowledged write, without the fence, from the newest snapshot in a file store; the
-    peer: cp, zstd -d, etcdutl snapshot restore, etcd, one after the other."""
+    """All destroyed, to the first acknowledged write, from the newest snapshot in a file store; the peer: cp, zstd -d,
+    etcdutl snapshot restore, etcd, one after the other. The fence counts: the snapshot is restored during it."""
 
     name = "all-lost"
     row = "B7"
@@ -270,8 +270,8 @@ class FromStore(Phased):
                 "start": back,
             }
         )
-        self.note(outage=back - begun, rss_mb=peak_bytes(served(node)) / MB)
-        return back - due
+        self.note(rss_mb=peak_bytes(served(node)) / MB)
+        return back - begun
 
     def peer(self) -> float:
         self.ground.lay()

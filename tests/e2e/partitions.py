@@ -65,6 +65,11 @@ class Parted(Fleet):
         node.place = self.network.nodes[node.address].entered
         return node
 
+    def readdress(self, name: str) -> str:
+        address = super().readdress(name)
+        self[name].place = self.network.nodes[address].entered
+        return address
+
     def cut(self, ways: Iterable[Way], what: str) -> float:
         """From here on nothing passes by exactly these ways; when that was."""
         self.network.cut(ways)

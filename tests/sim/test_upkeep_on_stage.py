@@ -9,7 +9,8 @@ import pytest
 from eco.core.model import Presence
 from eco.errors import Refused
 from eco.etcd.install import Version
-from eco.sim.stage import CLUSTER, healthy, seeded
+from eco.sim.agent import CLUSTER
+from eco.sim.stage import healthy, seeded
 from eco.sim.strangers import pester
 from eco.snapshots.naming import manifest_key
 from tests.sim.stories import LONG, WELL, followers, founded, leader, serving, told, wipe
