@@ -24,7 +24,7 @@ from zlib import crc32
 from eco.agent.receipts import Receipts
 from eco.core.agreement import doubted
 from eco.core.instants import instant
-from eco.core.model import Origin, Running
+from eco.core.model import DATABASE, Origin, Running
 from eco.core.retention import Retention, expired
 from eco.core.schedule import (
     Schedule,
@@ -354,7 +354,7 @@ class Backups:
         `o` is the last look before it was stopped. Gives the sentence of what came of it. Raises `Unavailable`,
         `Refused`, `Corrupt`.
         """
-        said = await self._left(o, member / "snap" / "db")
+        said = await self._left(o, member / DATABASE)
         try:
             whole = await self.world.restoring.whole()
         except (Corrupt, Unavailable) as fault:

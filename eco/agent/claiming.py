@@ -15,7 +15,7 @@ from msgspec.structs import replace
 
 from eco.agent import seen
 from eco.agent.restoring import Job
-from eco.core.model import MEMBER, Charter, DataSet, Origin, Pledge, Restored, Running, Side, Stamp, Verdict
+from eco.core.model import DATABASE, MEMBER, Charter, DataSet, Origin, Pledge, Restored, Running, Side, Stamp, Verdict
 from eco.core.sight import Known
 from eco.core.survivors import highest_revision, preceding
 from eco.core.view import view_of
@@ -54,7 +54,7 @@ class Claiming(Struct, frozen=True):
         if stamp.pledge is not None and stamp.pledge.number != step.number:
             raise Refused(f"this data is pledged for claim {stamp.pledge.number}, which was not released")
         await self.world.child.stop(BRIEF)
-        database = self.world.data.place(MEMBER) / "member" / "snap" / "db"
+        database = self.world.data.place(MEMBER) / MEMBER / DATABASE
         if isinstance(self.world.child.look(), Running) or is_locked(database):
             raise Unavailable(f"etcd was stopped, and yet something works on {database}")
         self.world.data.stamp("freeze.stamp", replace(stamp, pledge=Pledge(step.number, step.lost)))

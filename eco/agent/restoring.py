@@ -21,7 +21,7 @@ from typing import TYPE_CHECKING, Protocol, TypeAlias
 from msgspec import Struct
 from msgspec.structs import replace
 
-from eco.core.model import MEMBER, Restored, Snapshot, Work
+from eco.core.model import DATABASE, MEMBER, Restored, Snapshot, Work
 from eco.errors import Corrupt, Refused, Unavailable
 from eco.etcd import bolt
 from eco.etcd.durable import explained
@@ -224,7 +224,7 @@ class Restoring:
             size, log = job.source.raw_size or job.source.stored_size, 0
         else:
             wal = (job.source / "wal").glob("*.wal")
-            size, log = _size(job.source / "snap" / "db"), sum(_size(path) for path in wal)
+            size, log = _size(job.source / DATABASE), sum(_size(path) for path in wal)
         needed, free = 2 * size + log + SLACK, self._data.free()
         if free < needed:
             taken = f"to restore {_mib(size)} takes {_mib(needed)}"

@@ -11,7 +11,7 @@ from eco.agent.stirring import Stirring
 from eco.agent.syncs import asked, watch_syncs
 from eco.config.amounts import DAY
 from eco.core.instants import instant
-from eco.core.model import MEMBER, Running
+from eco.core.model import DATABASE, MEMBER, Running
 from eco.core.view import view_of
 from eco.tls import contexts
 
@@ -91,7 +91,7 @@ class LocalGauges:
         """As `Gauges.filling`."""
         from eco.etcd.filling import filling  # noqa: PLC0415 - only a database that is nearly full needs it
 
-        return filling(self._config.etcd.data_dir / MEMBER / "snap" / "db")
+        return filling(self._config.etcd.data_dir / MEMBER / DATABASE)
 
     async def syncs(self, instance: Instance) -> tuple[float, float] | None:
         """As `Gauges.syncs`."""

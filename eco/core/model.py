@@ -368,6 +368,8 @@ class Pledge(Struct, frozen=True):
 
 MEMBER = "member"
 """The place of the data set that etcd works on, within the data directory."""
+DATABASE = "snap/db"
+"""The place of etcd's database within a data set."""
 
 
 class DataSet(Struct, frozen=True):

@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING
 from msgspec import Struct
 from msgspec.structs import replace
 
-from eco.core.model import DataSet, Stamp
+from eco.core.model import DATABASE, MEMBER, DataSet, Stamp
 from eco.errors import Corrupt, Unavailable
 from eco.etcd import bolt, wal
 from eco.formats import dump, parse
@@ -109,7 +109,7 @@ def _judged(path: Path, holder: str, raw: bytes) -> Aside:
     log = wal.read(path / "member" / "wal")
     if log.damage:
         with suppress(OSError, Corrupt):
-            log = reaching(log, bolt.read(path / "member" / "snap" / "db"))
+            log = reaching(log, bolt.read(path / MEMBER / DATABASE))
     data = DataSet(holder, path.name, 0, "", log.last_term, log.last_index, log.damage)
     if not raw:
         return Aside(data)

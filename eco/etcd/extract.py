@@ -30,6 +30,7 @@ from typing import TYPE_CHECKING, assert_never
 
 from msgspec import Struct
 
+from eco.core.model import DATABASE, MEMBER
 from eco.errors import Corrupt, Unavailable
 from eco.etcd import bolt, marks, tail, wal
 from eco.etcd.copies import copy, in_thread
@@ -160,7 +161,7 @@ class _Work(Struct, frozen=True):
     async def applied(self, log: wal.Log, end: wal.End, index: int, since: int) -> Path:
         """Apply the log up to `index` to a copy, and give its database. Raises `Corrupt` when etcd dies of it."""
         home = self.into / "copy"
-        database = home / "member" / "snap" / "db"
+        database = home / MEMBER / DATABASE
         for election_ms in (self.election_ms, *[LONGEST_ELECTION] * (_TRIES - 1)):
             files = await in_thread("listing files", self._files, home, since, end)
             await copy(files, lambda share: self.progress("copy", share))
@@ -216,7 +217,7 @@ class _Work(Struct, frozen=True):
             log = [path for path in segments if path.name <= end.segment.name]
             snapshots = marks.snapshots(self.member, self.database.consistent_index)
         own = [(path, home / "member" / path.parent.name / path.name) for path in (*log, *snapshots.values())]
-        return [*own, (self.base, home / "member" / "snap" / "db")]
+        return [*own, (self.base, home / MEMBER / DATABASE)]
 
     async def kept(self, database: Path) -> Path:
         """Keep this database alone."""

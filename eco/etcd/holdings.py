@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING
 from msgspec import Struct, field
 from msgspec.structs import replace
 
-from eco.core.model import Data
+from eco.core.model import DATABASE, Data
 from eco.errors import Corrupt
 from eco.etcd import bolt, wal
 from eco.etcd.asides import reaching, version
@@ -47,7 +47,7 @@ class Holdings:
 
     def __init__(self, path: Path) -> None:
         self._path = path
-        self._database = path / "snap" / "db"
+        self._database = path / DATABASE
         self._found = Findings()
 
     def forget(self) -> None:

@@ -15,6 +15,7 @@ from typing import TYPE_CHECKING
 
 from google_crc32c import extend
 
+from eco.core.model import DATABASE
 from eco.core.setups import minor
 from eco.errors import Corrupt
 from eco.etcd import bolt, wal
@@ -53,7 +54,7 @@ def leave_v2_behind(member: Path, before: str = "") -> None:
 
     `before` is the version that last served on this data, "" where only the data tells. Raises `Unavailable`.
     """
-    database, directory = member / "snap" / "db", member / "wal"
+    database, directory = member / DATABASE, member / "wal"
     with explained(member):
         if not database.exists() or not directory.is_dir() or is_locked(database):
             return

@@ -19,7 +19,7 @@ from typing import TYPE_CHECKING
 
 from msgspec import Struct
 
-from eco.core.model import Exit
+from eco.core.model import DATABASE, MEMBER, Exit
 from eco.errors import Corrupt, Unavailable
 from eco.etcd import bolt, ids, wal
 from eco.etcd.copies import in_thread
@@ -179,7 +179,7 @@ class _Order(Struct, frozen=True):
     @property
     def copied(self) -> Path:
         """The tool's copy of the database, once there is one."""
-        return self.into / "data" / "member" / "snap" / "db"
+        return self.into / "data" / MEMBER / DATABASE
 
     def share(self) -> float:
         """How much of the database is copied."""
@@ -215,7 +215,7 @@ def _checked(member: Path, member_id: Id) -> Database:
     """See that the directory is the one-member cluster that was asked for. Raises `Corrupt`."""
     with explained(member):
         log = wal.read(member / "wal")
-        database = bolt.read(member / "snap" / "db")
+        database = bolt.read(member / DATABASE)
     if log.damage:
         raise Corrupt(f"what was restored has no sound log: {log.damage}")
     if (log.member_id, log.cluster_id) != (member_id, ids.cluster_id([member_id])):

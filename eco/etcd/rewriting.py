@@ -6,6 +6,7 @@ import asyncio
 import os
 from typing import TYPE_CHECKING, BinaryIO
 
+from eco.core.model import DATABASE, MEMBER
 from eco.errors import Unavailable
 from eco.etcd.durable import Durable, explained
 from eco.etcd.leashed import end, leashed
@@ -30,7 +31,7 @@ async def rewrite(binaries: Binaries, data: Path) -> None:
     tool = binaries.etcdutl or binaries.etcdctl
     if tool is None:
         raise Unavailable(f"neither etcdutl nor etcdctl lies beside {binaries.etcd}, and nothing else does it")
-    log, database = data / LOG, data / "member" / "snap" / "db"
+    log, database = data / LOG, data / MEMBER / DATABASE
     with explained(log):
         log.unlink(missing_ok=True)
     with explained(database), database.open("r+b") as old:

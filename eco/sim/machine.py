@@ -10,7 +10,7 @@ from functools import lru_cache, partial
 from typing import TYPE_CHECKING
 
 from eco.agent.running import TRY_AGAIN
-from eco.core.model import Exit, Instance, Presence
+from eco.core.model import DATABASE, Exit, Instance, Presence
 from eco.errors import Refused, Unavailable
 from eco.sim.agent import Agent
 from eco.sim.clock import LIFE
@@ -157,7 +157,7 @@ class Machine:
         """The directory of an etcd that has ended, with a true database, by whose content the stage knows what was
         applied."""
         files = self.volume.files
-        path = self.side_path(0) / "snap" / "db"
+        path = self.side_path(0) / DATABASE
         if files is not None and files.applied is not None:
             path.parent.mkdir()
             path.write_bytes(self.stage.new_database(files.applied))

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING
 from msgspec.structs import replace
 
 from eco.core.decision import Decision, Memory, Situation
-from eco.core.model import Data, Intent, Running, Stopped
+from eco.core.model import DATABASE, MEMBER, Data, Intent, Running, Stopped
 from eco.core.sight import Known, Sight, Unknown
 from eco.core.steps import Hold
 from eco.core.view import View
@@ -52,7 +52,7 @@ def told(o: Observation, me: str, path: Path) -> Sight[Report] | None:
     try:
         if not _is_there(path):
             return None
-        running = is_locked(path / "member" / "snap" / "db")
+        running = is_locked(path / MEMBER / DATABASE)
         disk, paused = directory.look(running=running), directory.paused
     except _UntouchedError:  # it is empty, and an agent would begin a data set there
         return None
