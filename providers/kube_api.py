@@ -3,8 +3,10 @@
 The official client takes 29 MB of memory and a second of CPU before its first request, the asynchronous one 92 MB and
 four (docs/decisions/0019). What is asked here is a handful of objects by name, a list, and a watch.
 
-Each request has a connection of its own. Token and authority are read anew for each, as the kubelet renews the token
-hourly and a cluster may be given another authority; no answer is larger than `MOST`.
+A connection is kept for a moment, and for reading alone: questions come in bursts, a handshake costs both ends more
+than an answer, and a write that meets a dead connection could not be sent again. The token is read anew for each
+request and the authority for each connection, as the kubelet renews the one hourly and a cluster may be given another
+of the other; no answer is larger than `MOST`.
 """
 
 from __future__ import annotations
@@ -13,8 +15,9 @@ import asyncio
 import os
 import socket
 import ssl
+from contextlib import closing, suppress
 from pathlib import Path
-from typing import TYPE_CHECKING, Self, TypeVar
+from typing import TYPE_CHECKING, TypeVar
 from urllib.parse import urlencode, urlsplit
 
 import h11
@@ -37,6 +40,9 @@ SETTINGS = ("server", "account")
 
 DEADLINE = 3.0
 """Seconds for a request and its answer. The agent waits for its first look before it starts etcd."""
+
+KEPT = 1.0
+"""Seconds for which a connection waits for another request."""
 
 WATCH = 300
 """Seconds after which the server ends a watch, so that the next has a new token."""
@@ -111,6 +117,7 @@ class Api(Struct, frozen=True):
 
     server: str = ""
     account: Path = ACCOUNT
+    spare: list[_Connection] = field(default_factory=list)
 
     @classmethod
     def parse(cls, form: Form, base: Path) -> Api:
@@ -137,18 +144,19 @@ class Api(Struct, frozen=True):
         Raises `Unavailable` (no answer in time, or not now) and `Refused` (understood and denied).
         """
         try:
-            async with asyncio.timeout(DEADLINE), _Call(self) as call:
-                status = await call.make(method, _target(path, query), body, accept)
-                answer = bytearray()
-                while chunk := await call.data():
-                    answer += chunk
-                    if len(answer) > MOST:
-                        raise Corrupt(f"{path} has more than {MOST} bytes")
+            async with asyncio.timeout(DEADLINE):
+                status, answer = await self._exchange(method, _target(path, query), body, accept)
         except TimeoutError:
             raise Unavailable(f"the API server gave no answer within {DEADLINE:g} s") from None
         if status not in {OK, CREATED, NOT_FOUND, CONFLICT}:
-            raise _fault(status, bytes(answer))
-        return status, bytes(answer)
+            raise _fault(status, answer)
+        return status, answer
+
+    async def _exchange(self, method: str, target: str, body: bytes, accept: str) -> tuple[int, bytes]:
+        if method == "GET" and self.spare:
+            with suppress(Unavailable):  # the server may have hung up meanwhile
+                return await self.spare.pop().exchange(method, target, body, accept)
+        return await _Connection(self).exchange(method, target, body, accept)
 
     async def watch(self, path: str, version: str, **query: str) -> AsyncGenerator[Event]:
         """What happens to the objects at `path` after `version`, until the server has had enough; without a version
@@ -158,7 +166,7 @@ class Api(Struct, frozen=True):
         """
         wanted = {**query, "watch": "1", "allowWatchBookmarks": "true", "timeoutSeconds": str(WATCH)}
         target = _target(path, {**wanted, "resourceVersion": version} if version else wanted)
-        async with _Call(self) as call:
+        with closing(_Connection(self)) as call:
             try:
                 async with asyncio.timeout(DEADLINE):
                     status = await call.make("GET", target, b"", SLIM.format(""))
@@ -183,32 +191,60 @@ class Api(Struct, frozen=True):
             raise Unavailable(f"the pod's service account cannot be read: {fault}") from fault
 
 
-class _Call:
-    """One connection with one request on it."""
+class _Connection:
+    """One request after the other; it connects at the first."""
 
     def __init__(self, api: Api) -> None:
         self._api = api
         self._h11 = h11.Connection(h11.CLIENT)
         self._writer: asyncio.StreamWriter | None = None
+        self._rest: asyncio.Task[None] | None = None
 
-    async def __aenter__(self) -> Self:
-        return self
-
-    async def __aexit__(self, *_: object) -> None:
+    def close(self) -> None:
         if self._writer is not None:
             self._writer.transport.abort()
+
+    async def exchange(self, method: str, target: str, body: bytes, accept: str) -> tuple[int, bytes]:
+        """Status and whole body; afterwards this is a spare one, or closed."""
+        rest, self._rest = self._rest, None
+        if rest is not None:
+            rest.cancel()
+        try:
+            status, answer = await self.make(method, target, body, accept), bytearray()
+            while chunk := await self.data():
+                answer += chunk
+                if len(answer) > MOST:
+                    raise Corrupt(f"{target} has more than {MOST} bytes")
+            return status, bytes(answer)
+        finally:
+            self._put_back()
+
+    def _put_back(self) -> None:
+        if {self._h11.our_state, self._h11.their_state} != {h11.DONE}:
+            self.close()
+            return
+        self._h11.start_next_cycle()
+        self._api.spare.append(self)
+        self._rest = asyncio.create_task(asyncio.sleep(KEPT))  # unlike a timer, it ends with its loop
+        self._rest.add_done_callback(self._rested)
+
+    def _rested(self, rest: asyncio.Task[None]) -> None:
+        if rest is self._rest:
+            self._api.spare.remove(self)
+            self.close()
 
     async def make(self, method: str, target: str, body: bytes, accept: str) -> int:
         """Send the request; the answer's status."""
         host, port = self._where()
         token = self._api._secret("token")  # noqa: SLF001 - a part of it
-        headers = {"Host": host, "Authorization": f"Bearer {token}", "Accept": accept, "Connection": "close"}
+        headers = {"Host": host, "Authorization": f"Bearer {token}", "Accept": accept}
         if body:
             kind = "application/merge-patch+json" if method == "PATCH" else "application/json"
             headers |= {"Content-Type": kind, "Content-Length": str(len(body))}
         try:
-            trusted = _trust(self._api.account / "ca.crt")
-            self._reader, self._writer = await asyncio.open_connection(host, port, ssl=trusted)
+            if self._writer is None:
+                trusted = _trust(self._api.account / "ca.crt")
+                self._reader, self._writer = await asyncio.open_connection(host, port, ssl=trusted)
             request = h11.Request(method=method, target=target, headers=list(headers.items()))
             for event in (request, *((h11.Data(data=body),) if body else ()), h11.EndOfMessage()):
                 self._writer.write(self._h11.send(event) or b"")

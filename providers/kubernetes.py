@@ -57,6 +57,9 @@ MESSAGE = 1000
 RETRY = 5.0
 """Seconds between two questions to an API that does not answer."""
 
+EAGER = 0.05
+"""Seconds between two looks while a pod has no address."""
+
 NAMELESS = (
     "This pod may not get its namespace, %s (%s). Without that right a deleted claim proves nothing, so that a lost"
     " quorum waits for a person, and nothing keeps another cluster from this one's store."
@@ -205,8 +208,8 @@ class StatefulSet:
 
     @property
     def pace(self) -> float:
-        """A look mostly asks nobody: the watches say when it has to."""
-        return 1.0
+        """A look mostly asks nobody: the watches say when it has to. Whoever waits for a pod's address gets it soon."""
+        return EAGER if self._group is not None and any(map(_is_awaited, self._group.instances)) else 1.0
 
     async def look(self) -> Group:
         """As `eco.ports.Provider.look`; `Group.partial` says why an answer is not the API's."""
@@ -405,6 +408,10 @@ def _news(event: Event, seen: dict[str, tuple[str, int, str]]) -> bool:
     mark = (meta.uid, meta.generation, meta.deletionTimestamp)
     before, seen[meta.name] = seen.get(meta.name), mark
     return mark != before
+
+
+def _is_awaited(instance: Instance) -> bool:
+    return instance.presence is Presence.PRESENT and instance.ips == ()
 
 
 def _sorted(instances: Iterable[Instance]) -> tuple[Instance, ...]:

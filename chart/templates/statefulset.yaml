@@ -85,7 +85,7 @@ spec:
           # is one that cannot answer yet, as it waits for its first certificate: the first probe has patience for ever.
           startupProbe: {httpGet: {path: /livez, port: status, scheme: {{ include "eco.scheme" . }}}, periodSeconds: 1, failureThreshold: 2147483647}
           livenessProbe: {httpGet: {path: /livez, port: status, scheme: {{ include "eco.scheme" . }}}, periodSeconds: 10, timeoutSeconds: 5, failureThreshold: 6}
-          readinessProbe: {httpGet: {path: /readyz, port: status, scheme: {{ include "eco.scheme" . }}}, periodSeconds: 1, timeoutSeconds: 2, failureThreshold: 6}
+          readinessProbe: {httpGet: {path: "/readyz?wait", port: status, scheme: {{ include "eco.scheme" . }}}, periodSeconds: 1, timeoutSeconds: 2, failureThreshold: 6}
           {{- with .Values.resources }}
           resources: {{- toYaml . | nindent 12 }}
           {{- end }}

@@ -5,14 +5,16 @@ says; the probes are for everybody. A probe's answer is a sentence as well as a 
 who calls it by hand:
 
 `/livez`     the agent's loop turns; a node that waits for recovery is alive
-`/readyz`    a linearizable read was served through this node lately
+`/readyz`    a linearizable read was served through this node lately; with `?wait` that is awaited for a second
 `/startupz`  the first look is done and decided upon
 """
 
 from __future__ import annotations
 
+import asyncio
 import json
 import logging
+from contextlib import suppress
 from typing import TYPE_CHECKING, Any, Generic, TypeAlias, TypeVar
 
 from msgspec import Struct
@@ -57,6 +59,11 @@ NAME_LENGTH = 253
 
 PROBES = frozenset({"/livez", "/readyz", "/startupz"})
 """What a stranger may ask: a load balancer and a kubelet have no certificate."""
+
+HELD, GLANCE = 0.95, 0.02
+"""Seconds for which `/readyz?wait` holds a no back, and between two looks. A kubelet asks once a second at most, and so
+hears of a yes at once."""
+READY = 200
 
 UNKNOWN_CALLER = 401
 """The status for who has shown neither certificate nor token."""
@@ -130,6 +137,8 @@ class StatusApi:
     async def _answer(self, request: Request) -> Response:
         if request.path not in PROBES and (why_not := self._callers.why_not_read(request)):
             return self._refused(request, why_not)
+        if request.path == "/readyz" and "wait" in request.query:
+            await self._readiness(request)
         if read := self._reads.get(request.path):
             return read(request) if request.method in {"GET", "HEAD"} else _wrong_method("GET, HEAD")
         if action := self._actions.get(request.path.removeprefix("/")):
@@ -214,6 +223,13 @@ class StatusApi:
         if not page.report.serving:
             return text(503, f"no linearizable read succeeded lately; {page.report.situation}: {page.report.because}")
         return text(200, "ok")
+
+    async def _readiness(self, request: Request) -> None:
+        """Wait for it, not for long."""
+        with suppress(TimeoutError):
+            async with asyncio.timeout(HELD):
+                while self._readyz(request).status != READY:  # noqa: ASYNC110 - a page is a value, and tells nobody
+                    await asyncio.sleep(GLANCE)
 
     def _stuck(self, page: Page | None) -> str:
         """For how long the agent's loop has not turned, as a sentence; "" when it turns."""

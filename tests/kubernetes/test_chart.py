@@ -129,7 +129,7 @@ def test_a_member_that_waits_is_never_killed_for_it() -> None:
     container = pod()["containers"][0]
     startup, *others = (container[f"{name}Probe"] for name in ("startup", "liveness", "readiness"))
     assert {probe["httpGet"]["port"] for probe in (startup, *others)} == {"status"}
-    assert [probe["httpGet"]["path"] for probe in (startup, *others)] == ["/livez", "/livez", "/readyz"]
+    assert [probe["httpGet"]["path"] for probe in (startup, *others)] == ["/livez", "/livez", "/readyz?wait"]
     assert startup["periodSeconds"] * startup["failureThreshold"] > YEAR
 
 

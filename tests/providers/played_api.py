@@ -49,6 +49,10 @@ class PlayedApi:
     """And that on where the pods are."""
     asked: list[str] = field(default_factory=list)
     tokens: set[str] = field(default_factory=set)
+    callers: list[int] = field(default_factory=list)
+    """The port that each answer has gone to."""
+    hangs_up: bool = False
+    """After each answer, without having said so."""
     kept: dict[str, dict[str, Any]] = field(default_factory=dict)
     """ConfigMaps, Secrets and Events, by path."""
     changing: threading.Lock = field(default_factory=threading.Lock)
@@ -136,6 +140,8 @@ class PlayedServer:
                 self.send_response(status)
                 self.send_header("Content-Length", str(len(body)))
                 self.end_headers()
+                api.callers.append(self.client_address[1])
+                self.close_connection = api.hangs_up
                 self.wfile.write(body)
 
             def _watch(self, events: queue.Queue[dict[str, Any] | None]) -> None:

@@ -115,6 +115,7 @@ async def test_where_the_pods_are_is_known_before_the_dns_knows(api: PlayedApi, 
         return [instance.ips for instance in group.instances]
 
     assert places(await provider.look()) == [(), ("10.0.0.1", "fd00::1"), ()]
+    assert provider.pace < 0.1, "whoever lacks an address is awaited"
     api.places["etcd-0"] = ["10.0.0.2"]
     api.moves.put({"type": "MODIFIED", "object": claim("members-x7k2p")})
     await until(provider, lambda group: places(group) == [("10.0.0.2",), ("10.0.0.1", "fd00::1"), ()])
@@ -189,6 +190,28 @@ async def test_what_a_node_does_is_an_event_on_the_statefulset(api: PlayedApi, p
     assert promoted["message"] == "etcd-1: it has caught up"
     assert refused["type"] == "Warning"
     assert len(refused["message"]) <= 1024
+
+
+async def test_questions_in_a_row_share_a_connection_and_a_write_has_a_fresh_one(
+    api: PlayedApi, server: PlayedServer, pair: Path
+) -> None:
+    asked = Api(server.url, pair)
+
+    for method in ("GET", "GET", "DELETE"):
+        await asked.call(method, CLAIMS)
+
+    first, second, third = api.callers
+    assert first == second != third
+    await wait_until(lambda: not asked.spare, PATIENCE, "they are closed soon")
+
+
+async def test_a_connection_that_has_died_meanwhile_costs_no_answer(
+    api: PlayedApi, server: PlayedServer, pair: Path
+) -> None:
+    asked, api.hangs_up = Api(server.url, pair), True
+
+    assert await asked.call("GET", CLAIMS) == await asked.call("GET", CLAIMS)
+    assert len(set(api.callers)) == 2
 
 
 async def test_what_the_server_denies_is_said_in_its_words(api: PlayedApi, server: PlayedServer, pair: Path) -> None:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 import base64
 import json
 from contextlib import asynccontextmanager
@@ -140,6 +141,17 @@ async def test_a_node_that_waits_for_its_quorum_is_alive_and_not_ready() -> None
         response = await ask("GET /readyz")
     assert response.status == 503
     assert b"no linearizable read succeeded lately; SERVING: b and c are awaited" in response.body
+
+
+async def test_who_waits_for_readiness_hears_of_it_at_once_and_is_not_kept_for_long() -> None:
+    agent = Agent(page_of(empty(), served_at=None))
+    async with calling(agent) as ask:
+        assert (await ask("GET /readyz?wait")).status == 503
+
+        held = asyncio.create_task(ask("GET /readyz?wait"))
+        assert (await ask("GET /readyz")).status == 503
+        agent.page = page_of()
+        assert (await held).status == 200
 
 
 async def test_a_learner_is_not_ready() -> None:
