@@ -147,3 +147,16 @@ def test_etcd_is_upgraded_by_its_agents_in_turn_and_an_older_one_is_refused_with
     fleet.healthy(within=20)
     assert fleet.ids() == ids
     fleet.ledger.settle()
+
+
+def test_an_etcd_that_skips_a_minor_version_is_not_started_row47(new_fleet: Callable[..., Fleet]) -> None:
+    fleet = new_fleet(extra={"etcd": {"binary": binary(OLD)}}).born()
+    node, ids = fleet.followers()[0], fleet.ids()
+
+    runs(fleet, node, NEWEST)
+
+    node.says("go to 3.6 first", within=20)
+    assert node.etcd_pid() is None
+    runs(fleet, node, NEW)
+    fleet.healthy(within=20)
+    assert fleet.ids() == ids

@@ -10,6 +10,13 @@ UPKEEP = "tests/sim/test_upkeep_on_stage.py::test_"
 
 FOUND = (
     mutant(
+        "found: a manifest that meant nothing once is never read again",
+        "eco/snapshots/archive.py",
+        "if isinstance(fault, Newer)}",
+        "if isinstance(fault, Corrupt)}",
+        f"{UPKEEP}a_manifest_that_was_read_wrongly_once_costs_no_snapshot",
+    ),
+    mutant(
         "found: the loss is said to begin after entries that nobody acknowledged",
         "eco/core/reseeding.py",
         "unsure=unsure",

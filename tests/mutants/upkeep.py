@@ -9,6 +9,20 @@ RULES = "tests/core/test_upkeep.py::test_"
 
 UPKEEP = (
     mutant(
+        "every database is held against the leader's quota",
+        UPKEEP_,
+        "view.quota_of(name)",
+        "view.quota",
+        f"{RULES}each_database_is_held_against_the_quota_of_its_own_node",
+    ),
+    mutant(
+        "an etcd that skips a minor version is started after a crash",
+        "eco/core/view.py",
+        "return leap(self.disk.stamp.etcd, self.o.setup.value.etcd)",
+        'return ""',
+        "tests/sim/test_upkeep_on_stage.py::test_an_etcd_that_skips_a_minor_version_is_not_started_after_a_crash_either",
+    ),
+    mutant(
         "an etcd without which there is no quorum is stopped for room",
         VETTING,
         "if not (has_quorum([m.id for m in view.voters], others) or view.full or view.o.upkeep.asked):",
