@@ -154,8 +154,9 @@ class Api(Struct, frozen=True):
 
     async def _exchange(self, method: str, target: str, body: bytes, accept: str) -> tuple[int, bytes]:
         if method == "GET" and self.spare:
-            with suppress(Unavailable):  # the server may have hung up meanwhile
-                return await self.spare.pop().exchange(method, target, body, accept)
+            with suppress(Unavailable, TimeoutError):  # its server may have gone meanwhile, with or without a word
+                async with asyncio.timeout(DEADLINE / 2):
+                    return await self.spare.pop().exchange(method, target, body, accept)
         return await _Connection(self).exchange(method, target, body, accept)
 
     async def watch(self, path: str, version: str, **query: str) -> AsyncGenerator[Event]:

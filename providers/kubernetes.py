@@ -57,8 +57,8 @@ MESSAGE = 1000
 RETRY = 5.0
 """Seconds between two questions to an API that does not answer."""
 
-EAGER = 0.05
-"""Seconds between two looks while a pod has no address."""
+EAGER, UNREST = 0.05, 10.0
+"""Seconds between two looks for so many after a change: pods that come together get their addresses one by one."""
 
 NAMELESS = (
     "This pod may not get its namespace, %s (%s). Without that right a deleted claim proves nothing, so that a lost"
@@ -182,6 +182,7 @@ class StatefulSet:
         self._group: Group | None = None
         self._said = ""
         self._good_until = 0.0
+        self._changed, self._pace = 0.0, 1.0
         self._identity = ""
         self._nameless = False
         self._uid = ""
@@ -208,14 +209,14 @@ class StatefulSet:
 
     @property
     def pace(self) -> float:
-        """A look mostly asks nobody: the watches say when it has to. Whoever waits for a pod's address gets it soon."""
-        return EAGER if self._group is not None and any(map(_is_awaited, self._group.instances)) else 1.0
+        """A look mostly asks nobody: the watches say when it has to."""
+        return self._pace
 
     async def look(self) -> Group:
         """As `eco.ports.Provider.look`; `Group.partial` says why an answer is not the API's."""
         now = asyncio.get_running_loop().time()
         if self._group is None or now >= self._good_until:
-            place = self._place()
+            place, before = self._place(), self._group
             self._good_until = now + REFRESH  # before the questions: what happens during them counts
             try:
                 self._group = await self._ask(place)
@@ -223,6 +224,8 @@ class StatefulSet:
                 self._group = self._without_api(place, str(trouble))
                 self._good_until = now + RETRY
             self._tell(self._group.partial)
+            self._changed = self._changed if self._group == before else now
+        self._pace = EAGER if now - self._changed < UNREST else 1.0
         return self._located(self._group, asyncio.get_running_loop().time())
 
     def _located(self, group: Group, now: float) -> Group:
@@ -408,10 +411,6 @@ def _news(event: Event, seen: dict[str, tuple[str, int, str]]) -> bool:
     mark = (meta.uid, meta.generation, meta.deletionTimestamp)
     before, seen[meta.name] = seen.get(meta.name), mark
     return mark != before
-
-
-def _is_awaited(instance: Instance) -> bool:
-    return instance.presence is Presence.PRESENT and instance.ips == ()
 
 
 def _sorted(instances: Iterable[Instance]) -> tuple[Instance, ...]:

@@ -164,9 +164,16 @@ http{{ if or (get $tls "auto-tls") (get $tls "cert-file") }}s{{ end }}
 {{- if and (eq (toString $now.snapshot.provider) "s3") (not $now.snapshot.bucket) }}{{ fail "config.snapshot.bucket: name one" }}{{ end -}}
 {{- if and (eq (toString $now.snapshot.provider) "file") (not $now.snapshot.dir) }}{{ fail "config.snapshot.dir: name one, on a volume that all pods share (extraVolumes, extraVolumeMounts)" }}{{ end -}}
 {{- with (dig "data" "eco.yaml" "" (lookup "v1" "ConfigMap" .Release.Namespace (include "eco.fullname" .)) | fromYaml).eco -}}
-{{- $store := pick .snapshot "provider" "bucket" "prefix" "dir" | toJson -}}
-{{- if or (ne $store (pick $now.snapshot "provider" "bucket" "prefix" "dir" | toJson)) (ne (default "etcd" .cluster) (default "etcd" $now.cluster)) -}}
-{{- fail (printf "config.cluster (%s) and the store in config.snapshot (%s) are chosen before the first start: install another release, and move the data there" (default "etcd" .cluster) $store) -}}
+{{- $store := include "eco.place" .snapshot -}}
+{{- /* Where nobody serves, the place may be what was mistyped. */ -}}
+{{- $serves := dig "status" "readyReplicas" 0 (lookup "apps/v1" "StatefulSet" $.Release.Namespace (include "eco.fullname" $)) -}}
+{{- if or (ne .snapshot.provider $now.snapshot.provider) (and $serves (ne $store (include "eco.place" $now.snapshot))) (ne (default "etcd" .cluster) (default "etcd" $now.cluster)) -}}
+{{- fail (printf "config.cluster (%s) and the store in config.snapshot (%s %s) are chosen before the first start: install another release, and move the data there" (default "etcd" .cluster) .snapshot.provider $store) -}}
 {{- end -}}
 {{- end -}}
+{{- end }}
+
+{{/* Where in its store a cluster lies. */}}
+{{- define "eco.place" -}}
+{{- list .bucket .dir .prefix | compact | join "/" | clean | trimAll "/" -}}
 {{- end }}

@@ -300,8 +300,8 @@ class Records:
             then = replace(then, unsynced=view.unsynced)
         if isinstance(o.process, Running) and view.my_volume:
             then = replace(then, volume=view.my_volume)
-        if view.mine is not None and view.disk.data is Data.PRESENT:
-            then = replace(then, etcd=view.mine.mine.version)
+        if view.serving and view.disk.data is Data.PRESENT:
+            then = replace(then, etcd=view.oldest)
         if then.generation and view.serving:
             then = replace(then, generation=max(then.generation, view.generation, view.leaders_generation))
         if (last := _rosters_to_keep(view)) is not None:

@@ -105,7 +105,8 @@ class Comparing:
 
     async def _compare(self, view: View) -> Comparison:
         """The digests at my revision of this moment, mine the last."""
-        ranked = sorted(view.voters, key=lambda member: (member.id == view.my_id, member.name))
+        heard = (member for member in view.voters if view.status_of(member.id) is not None)  # their versions are known
+        ranked = sorted(heard, key=lambda member: (member.id == view.my_id, member.name))
         mine, told = ranked[-1], {}
         short: dict[Id, str] = {}
         try:

@@ -10,7 +10,7 @@ from collections.abc import Callable
 
 from msgspec import Struct
 
-from eco.core import apart, forgetting, membership, renewal, reseeding, seeding, setback, situation, stopping, upkeep
+from eco.core import apart, membership, renewal, reseeding, seeding, setback, situation, stopping, upkeep
 from eco.core.decision import Memory, Situation
 from eco.core.model import Data, Member, Report, Running, Stopped
 from eco.core.policy import Policy
@@ -202,6 +202,8 @@ def _restart(view: View, memory: Memory, policy: Policy, because: str) -> Step:
             return Hold(f"{because} that I can see, but without it there may be no quorum")
         if view.disk.data is not Data.PRESENT:
             return Stop(f"{because}, and its data is not in my data directory any more: stop it")
+        if view.leap:
+            return Hold(f"{because}, and could not be started again: {view.leap}")
         return Restart(f"{because} for {patience:.0f} s: restart it")
     return _address(view) or Hold(because)
 
@@ -212,7 +214,7 @@ def _start(view: View, memory: Memory, policy: Policy, because: str) -> Step:
         return Hold("my database is being rewritten without its free room: etcd is started again after that")
     if isinstance(process, Stopped) and process.not_before > view.o.now:
         return Hold(f"etcd ended ({process.words}); next try in {process.not_before - view.o.now:.0f} s")
-    if doubt := view.leap or setback.doubt(view) or forgetting.outvoted(view, memory, policy):
+    if doubt := situation.unstartable(view, memory, policy):
         return Hold(doubt)
     return Start(f"{because}: start it")
 

@@ -437,7 +437,8 @@ class Stamp(Struct, frozen=True):
     `pledge` forbids the start of this data set, `side` is what is being made ready beside it, and `discarded` are the
     incarnations of earlier such ones, which will never be: a create that came late may have founded from one.
     `unsynced` is what etcd said when the disk failed to keep what it wrote: it may read well and be gone after a power
-    cut. `etcd` is the version that has last served on this data set.
+    cut. `etcd` is the earliest version among the members when this data set served last: etcd keeps its data in the
+    form of that one.
     """
 
     name: str

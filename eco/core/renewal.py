@@ -175,6 +175,8 @@ def alarms(view: View) -> tuple[str, ...]:
 def unfit(view: View) -> str:
     """My etcd's last words, where it has ended on settings that none has served with here, or why it is not tried."""
     process = view.o.process
-    if not isinstance(process, Stopped) or not process.untried:
-        return view.leap
+    if not isinstance(process, Stopped):
+        return ""
+    if not process.untried:
+        return "" if view.left_behind else view.leap
     return f"{listed([*process.untried])}: {process.words}"

@@ -62,8 +62,8 @@ def objection(then: str, now: str, members: Iterable[str], allowed: str = "") ->
 
 
 def leap(served: str, now: str) -> str:
-    """Why version `now` is not started on data with which `served` was the last to serve; "" when it may be. The way
-    back etcd refuses by itself, and harms nothing by trying."""
+    """Why version `now` is not started on data of version `served`; "" when it may be. The way back
+    etcd refuses by itself, and harms nothing by trying."""
     if not served or minor(now) <= (between := _after(served)):
         return ""
     return f"etcd {now} is configured and my data is of {served}: go to {between[0]}.{between[1]} first, on every node"

@@ -9,6 +9,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from eco.core import reseeding as recovery
+from eco.core import setback
 from eco.core.claims import OTHER_DATA, holds_another
 from eco.core.decision import Memory
 from eco.core.forgetting import outvoted
@@ -184,6 +185,11 @@ def dormant(view: View, memory: Memory, policy: Policy) -> str:
     return "my data is of the newest known generation, and etcd does not run"
 
 
+def unstartable(view: View, memory: Memory, policy: Policy) -> str:
+    """What good data waits for before etcd is started on it; "" for nothing."""
+    return view.leap or setback.doubt(view) or outvoted(view, memory, policy)
+
+
 def unusable(view: View, policy: Policy) -> str:
     """Why the data on my disk must not, or cannot, be started; "" when it can."""
     disk, process = view.disk, view.o.process
@@ -205,6 +211,8 @@ def unusable(view: View, policy: Policy) -> str:
         return "my join as a new member was accepted: this data is to be set aside"
     if view.removed:
         return "my member was removed from the cluster"
+    if view.left_behind and isinstance(process, Stopped):
+        return f"my data is of etcd {stamp.etcd}, and the cluster has gone on to {view.oldest}"
     return _ended(process, view, policy) if isinstance(process, Stopped) else ""
 
 

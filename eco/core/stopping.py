@@ -20,14 +20,13 @@ from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
 
-from eco.core import renewal, setback
-from eco.core.forgetting import outvoted
+from eco.core import renewal
 from eco.core.membership import look_after, successor
 from eco.core.model import Data, Exit, Holding, Presence, Report, Running
 from eco.core.quorum import has_quorum
 from eco.core.seeding import listed
 from eco.core.sight import Known
-from eco.core.situation import dormant
+from eco.core.situation import dormant, unstartable
 from eco.core.steps import Hold, MoveLeader, Start, Step, Stop
 
 if TYPE_CHECKING:
@@ -254,7 +253,7 @@ def _left(view: View, memory: Memory, policy: Policy, *, final: bool) -> Step:
     removed = process.exit is Exit.REMOVED
     why = dormant(view, memory, policy)
     if why and not (removed or memory.rival) and process.not_before <= view.o.now:
-        if doubt := setback.doubt(view) or outvoted(view, memory, policy):
+        if doubt := unstartable(view, memory, policy):
             return Hold(doubt)
         return Start(f"{why}; it is started once more, so that it can be removed in order")
     return Hold("this node is not part of the cluster, and the provider is taking it away")

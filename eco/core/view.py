@@ -39,7 +39,7 @@ from eco.core.model import (
     Voter,
 )
 from eco.core.quorum import majority
-from eco.core.setups import leap
+from eco.core.setups import leap, minor
 from eco.core.sight import Known
 
 
@@ -772,10 +772,22 @@ class View:
 
     @property
     def leap(self) -> str:
-        """Why the etcd that is configured is too new for my data; "" when it is not, or one runs."""
-        if self.disk is None or not isinstance(self.o.setup, Known) or isinstance(self.o.process, Running):
+        """Why the etcd that is configured is too new for my data; "" when it is not."""
+        if self.disk is None or not isinstance(self.o.setup, Known):
             return ""
         return leap(self.disk.stamp.etcd, self.o.setup.value.etcd)
+
+    @property
+    def left_behind(self) -> bool:
+        """My data is too old for the etcd that is configured, and the cluster that serves without me is not."""
+        if not self.leap or self.theirs is None or not self.theirs.readable or not isinstance(self.o.setup, Known):
+            return False
+        return self.oldest != "" and not leap(self.oldest, self.o.setup.value.etcd)
+
+    @property
+    def oldest(self) -> str:
+        """The earliest version of etcd that a member is known to run; "" where none tells."""
+        return min((status.version for status in self._statuses if status.version), key=minor, default="")
 
     @property
     def quota(self) -> int:

@@ -63,7 +63,8 @@ PROBES = frozenset({"/livez", "/readyz", "/startupz"})
 HELD, GLANCE = 0.95, 0.02
 """Seconds for which `/readyz?wait` holds a no back, and between two looks. A kubelet asks once a second at most, and so
 hears of a yes at once."""
-READY = 200
+MOST_HELD = 4
+"""Anybody may ask so, and a connection that is being answered gives its place to nobody."""
 
 UNKNOWN_CALLER = 401
 """The status for who has shown neither certificate nor token."""
@@ -103,6 +104,7 @@ class StatusApi:
         self._stuck_after = stuck_after
         self._on_peer = on_peer
         self._since = clock()
+        self._holding = asyncio.Semaphore(MOST_HELD)
         self._rendered: tuple[Page | None, bytes] = (None, b"")
         self._measured: tuple[float, bytes] | None = None
         self._reads: Mapping[str, Callable[[Request], Response]] = {
@@ -137,8 +139,8 @@ class StatusApi:
     async def _answer(self, request: Request) -> Response:
         if request.path not in PROBES and (why_not := self._callers.why_not_read(request)):
             return self._refused(request, why_not)
-        if request.path == "/readyz" and "wait" in request.query:
-            await self._readiness(request)
+        if request.path == "/readyz" and "wait" in request.query and not self._holding.locked():
+            await self._readiness()
         if read := self._reads.get(request.path):
             return read(request) if request.method in {"GET", "HEAD"} else _wrong_method("GET, HEAD")
         if action := self._actions.get(request.path.removeprefix("/")):
@@ -213,22 +215,26 @@ class StatusApi:
         return text(503, NOT_YET) if self._page() is None else text(200, "ok")
 
     def _readyz(self, _: Request) -> Response:
+        return text(503, why) if (why := self._unready()) else text(200, "ok")
+
+    def _unready(self) -> str:
+        """Why clients should go elsewhere; "" when they need not."""
         page = self._page()
         if page is None:
-            return text(503, NOT_YET)
+            return NOT_YET
         if stuck := self._stuck(page):
-            return text(503, stuck)
+            return stuck
         if page.report.is_learner:
-            return text(503, "this member is a learner; it serves once it is a voter")
+            return "this member is a learner; it serves once it is a voter"
         if not page.report.serving:
-            return text(503, f"no linearizable read succeeded lately; {page.report.situation}: {page.report.because}")
-        return text(200, "ok")
+            return f"no linearizable read succeeded lately; {page.report.situation}: {page.report.because}"
+        return ""
 
-    async def _readiness(self, request: Request) -> None:
+    async def _readiness(self) -> None:
         """Wait for it, not for long."""
         with suppress(TimeoutError):
-            async with asyncio.timeout(HELD):
-                while self._readyz(request).status != READY:  # noqa: ASYNC110 - a page is a value, and tells nobody
+            async with self._holding, asyncio.timeout(HELD):
+                while self._unready():  # noqa: ASYNC110 - a page is a value, and tells nobody
                     await asyncio.sleep(GLANCE)
 
     def _stuck(self, page: Page | None) -> str:

@@ -129,7 +129,7 @@ async def test_members_are_compared_one_by_one_the_leader_last_and_twice_where_t
     assert agreement(meanwhile, voters) is Agreement.UNKNOWN, "its history is another with every answer"
 
 
-@pytest.mark.parametrize(("errors", "who"), [((), []), (("memberID:1 alarm:CORRUPT ",), ["b", "c", "a"])])
+@pytest.mark.parametrize(("errors", "who"), [((), []), (("memberID:1 alarm:CORRUPT ",), ["b", "a"])])
 async def test_a_silent_member_is_awaited_unless_nobody_can_write(errors: tuple[str, ...], who: list[str]) -> None:
     o, members = with_database(observation(leader), 1, 1, *errors), Told(a="1", b="1")
 

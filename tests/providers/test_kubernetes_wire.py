@@ -115,7 +115,7 @@ async def test_where_the_pods_are_is_known_before_the_dns_knows(api: PlayedApi, 
         return [instance.ips for instance in group.instances]
 
     assert places(await provider.look()) == [(), ("10.0.0.1", "fd00::1"), ()]
-    assert provider.pace < 0.1, "whoever lacks an address is awaited"
+    assert provider.pace < 0.1, "further news is expected"
     api.places["etcd-0"] = ["10.0.0.2"]
     api.moves.put({"type": "MODIFIED", "object": claim("members-x7k2p")})
     await until(provider, lambda group: places(group) == [("10.0.0.2",), ("10.0.0.1", "fd00::1"), ()])

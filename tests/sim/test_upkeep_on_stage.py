@@ -16,6 +16,7 @@ from eco.snapshots.naming import manifest_key
 from tests.sim.stories import LONG, WELL, followers, founded, leader, serving, told, wipe
 
 if TYPE_CHECKING:
+    from eco.sim.machine import Machine
     from eco.sim.stage import Stage
 
 
@@ -191,3 +192,40 @@ def test_a_manifest_that_was_read_wrongly_once_costs_no_snapshot() -> None:
         assert stage.judge.charters[2].source == newest
 
     told("abc", story, snapshots_every=60, loses=True)
+
+
+async def reboot_with(stage: Stage, machine: Machine, later: int) -> None:
+    """It comes back with an etcd that is so many minor versions after 3.6."""
+    machine.lose_power()
+    machine.etcd = stage.etcd = Version(3, 6 + later, 0)
+    machine.power_on()
+    await stage.for_seconds(60)
+
+
+def test_one_member_does_not_go_two_minor_versions_ahead_of_the_others_in_two_steps() -> None:
+    async def story(stage: Stage) -> None:
+        ahead = followers(stage)[0]
+        await reboot_with(stage, ahead, 1)
+        await stage.until(healthy("abc"), WELL, "one step is taken")
+
+        await reboot_with(stage, ahead, 2)
+
+        assert ahead.process is None
+
+    told("abc", story)
+
+
+def test_a_node_that_has_missed_two_upgrades_joins_anew() -> None:
+    async def story(stage: Stage) -> None:
+        await stage.for_seconds(30)
+        late, *rest = stage.machines.values()
+        late.lose_power()
+        for later in (1, 2):
+            for machine in rest:
+                await reboot_with(stage, machine, later)
+
+        await reboot_with(stage, late, 2)
+
+        await stage.until(healthy("abc"), WELL, "it is a member again")
+
+    told("abc", story)

@@ -15,10 +15,11 @@ from eco.core.sight import Known
 from eco.core.steps import Hold
 from eco.errors import Refused, Unavailable
 from eco.formats import dump, parse
-from eco.status.api import Asked, StatusApi
+from eco.status.api import MOST_HELD, Asked, StatusApi
 from eco.status.asked import RecoverOutcome, RecoverRequest
 from eco.status.callers import Callers
 from eco.status.client import request
+from eco.status.http import Request
 from eco.status.sheet import POLICY, Reader, sheet
 from tests.status.wire import PATIENCE, call, serving, status
 from tests.status.worlds import (
@@ -152,6 +153,16 @@ async def test_who_waits_for_readiness_hears_of_it_at_once_and_is_not_kept_for_l
         assert (await ask("GET /readyz")).status == 503
         agent.page = page_of()
         assert (await held).status == 200
+
+
+async def test_strangers_who_wait_for_readiness_keep_few_places() -> None:
+    agent = Agent(page_of(empty(), served_at=None))
+    asked = [asyncio.create_task(agent.api(Request("GET", "/readyz", query={"wait": ""}))) for _ in range(20)]
+
+    _, held = await asyncio.wait(asked, return_when=asyncio.FIRST_COMPLETED)
+
+    assert len(held) == MOST_HELD
+    await asyncio.wait(held)
 
 
 async def test_a_learner_is_not_ready() -> None:
