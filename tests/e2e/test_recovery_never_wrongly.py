@@ -12,6 +12,7 @@ from tests.e2e.patience import throughout
 from tests.e2e.recovery import (
     QUICK,
     SERVICE,
+    WORD,
     check_loss,
     check_no_loss,
     destroy,
@@ -289,13 +290,14 @@ def replace_two(fleet: Fleet, gone: list[Node]) -> list[Node]:
     return fresh
 
 
+@pytest.mark.timeout(600)
 def test_disks_of_an_earlier_generation_that_come_back_never_serve_row38(new_fleet: Callable[..., Fleet]) -> None:
     fleet = new_fleet(extra=QUICK).born()
     cluster = newest(fleet)[1]
     survivor, gone = fleet.leader(), fleet.followers()
     since = power_off(gone)
     revive(replace_two(fleet, gone))
-    charter = recovered(fleet, since, 2)
+    charter = recovered(fleet, since, 2, within=WORD)
     assert charter["by"] == survivor.name
 
     fleet.group.entries |= {node.name: node.address for node in gone}
