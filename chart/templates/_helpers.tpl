@@ -87,6 +87,9 @@ http{{ if or (get $tls "auto-tls") (get $tls "cert-file") }}s{{ end }}
 {{- $pod := dict "asg" (dict "provider" "kubernetes") -}}
 {{- if include "eco.records" . }}{{ $_ := set $pod "snapshot" (dict "interval" 0 "prefix" (include "eco.prefix" .)) }}{{ end -}}
 {{- $eco := merge (dict) (deepCopy .Values.config) $pod -}}
+{{- if and (include "eco.records" .) (or $eco.snapshot.bucket $eco.snapshot.dir) -}}
+{{- fail "config.snapshot.provider: a bucket needs s3, and a dir needs file" -}}
+{{- end -}}
 {{- if and (include "eco.records" .) (or $eco.snapshot.cron (regexMatch "[1-9]" (toString $eco.snapshot.interval))) -}}
 {{- fail "config.snapshot: ConfigMaps hold no snapshots; set provider to s3 or file, or leave interval and cron out" -}}
 {{- end -}}

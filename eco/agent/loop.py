@@ -339,7 +339,9 @@ class Loop:
             raise Refused("this node does not serve: `eco status` says why; ask again when it does")
         self.world.care.note(asked=True, not_before=0.0)
         self.wake()
-        return "etcd is stopped in its turn, and its database rewritten without the room that is free in it"
+        return (
+            "asked for: etcd will be stopped in its turn, and its database rewritten; `eco status` says how far it is"
+        )
 
     def set_paused(self, *, paused: bool) -> None:
         """The maintenance flag."""

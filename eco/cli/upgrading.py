@@ -71,8 +71,9 @@ def plan(
 def told(nodes: tuple[Node, ...], target: str, made: Plan, *, pods: bool) -> tuple[str, ...]:
     """The plan, for people."""
     runs = "; ".join(f"{node.name} runs {node.version or 'an unknown one'}" for node in nodes)
+    hinder = [f"In the way: {hindrance}" for hindrance in made.hindrances]
     if not made.versions:
-        return (f"{runs}: there is nothing to do",)
+        return (f"{runs}: {f'there is no way to {target}' if made.hindrances else 'there is nothing to do'}", *hinder)
     lines = [f"{runs}. The way to {target}:"]
     for number, version in enumerate(made.versions, 1):
         allow = f"`etcdctl downgrade enable {'.'.join(map(str, minor(version)))}.0`, then " if made.back else ""
@@ -89,7 +90,7 @@ def told(nodes: tuple[Node, ...], target: str, made: Plan, *, pods: bool) -> tup
             f"Then the agents take a snapshot, and restart one etcd at a time: {listed([*made.order])}.",
             "`systemctl restart` changes etcd at once instead, without a snapshot.",
         ]
-    return *lines, *(f"In the way: {hindrance}" for hindrance in made.hindrances)
+    return *lines, *hinder
 
 
 async def _asked(config: Config) -> tuple[Seen, ...]:

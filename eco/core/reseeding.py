@@ -279,7 +279,8 @@ def loss(view: View, side: Side, restored: Restored, source: DataSet | Snapshot)
         says += f": up to {seconds:.0f} s of them"
     committed = view.disk.committed if view.disk and reference(source) == MEMBER else 0
     unsure = max(0, restored.index - committed) if committed else 0
-    says += f"; so may up to {unsure} before it, if another leader had replaced the end of this log" if unsure else ""
+    if unsure:
+        says += f"; so may up to {unsure} of the writes before it, if another leader had replaced the end of this log"
     says += f"; {restored.dropped}" if restored.dropped else ""
     passed = sorted(key for key in archive.condemned if key > reference(source)) if archive else []
     says += f"; newer snapshots that cannot be restored from: {', '.join(passed)}" if passed else ""

@@ -29,7 +29,7 @@ class Node(Struct, frozen=True):
 
 class Plan(Struct, frozen=True):
     """`versions` are to be configured one after the other, on every node each time; `order` is that of the nodes.
-    `hindrances` are sentences: while there is one, nothing begins."""
+    `hindrances` are sentences: while there is one, nothing begins. Without any way `versions` are none."""
 
     versions: tuple[str, ...]
     order: tuple[str, ...]
@@ -47,10 +47,11 @@ def plan(nodes: Sequence[Node], target: str, known: Iterable[str]) -> Plan:
     done = {node.version for node in nodes} == {target}
     order = (*sorted(n.name for n in nodes if not n.leads), *sorted(n.name for n in nodes if n.leads))
     beyond = [f"this eco knows etcd up to {best[max(best)]}: upgrade eco first"] if best and goal > max(best) else []
+    closed = (*_dead_ends(nodes, goal, back=back), *beyond)
     return Plan(
-        versions=() if done else (*(best.get(step, f"{step[0]}.{step[1]}") for step in between), target),
+        versions=() if done or closed else (*(best.get(step, f"{step[0]}.{step[1]}") for step in between), target),
         order=order,
-        hindrances=() if done else (*_hindrances(nodes, goal, back=back), *beyond),
+        hindrances=() if done else (*closed, *_hindrances(nodes, goal)),
         back=back,
     )
 
@@ -63,13 +64,16 @@ def _between(begin: tuple[int, int], goal: tuple[int, int]) -> tuple[tuple[int, 
     return tuple((goal[0], number) for number in range(begin[1] + step, goal[1], step))
 
 
-def _hindrances(nodes: Sequence[Node], goal: tuple[int, int], *, back: bool) -> Iterable[str]:
+def _hindrances(nodes: Sequence[Node], goal: tuple[int, int]) -> Iterable[str]:
     for node in nodes:
         if not node.version or not node.serves:
             yield f"{node.name} does not serve"
         yield from (f"{node.name}: {alarm}" for alarm in node.alarms)
         if because := unsound(node.version, goal):
             yield f"{node.name}: {because}"
+
+
+def _dead_ends(nodes: Sequence[Node], goal: tuple[int, int], *, back: bool) -> Iterable[str]:
     if back and goal < (GOES_BACK[0], GOES_BACK[1] - 1):
         yield f"etcd goes back to {GOES_BACK[0]}.{GOES_BACK[1] - 1} at most"
     if len({minor(node.version)[0] for node in nodes if node.version} | {goal[0]}) > 1:

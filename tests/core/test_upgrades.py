@@ -41,5 +41,5 @@ def test_what_hinders_is_named() -> None:
 
 def test_a_version_that_eco_does_not_know_is_a_hindrance() -> None:
     made = plan((Node("a", "3.7.1"),), "3.9.0", ("3.6.14", "3.7.1"))
-    assert made.versions == ("3.8", "3.9.0")
+    assert made.versions == (), "nobody is told to install what cannot be had"
     assert made.hindrances == ("this eco knows etcd up to 3.7.1: upgrade eco first",)

@@ -177,8 +177,8 @@ def api_server(place: Path, store: str) -> Iterator[ControlPlane]:
         plane.stop()
 
 
-def rendered(namespace: str = "default", /, **values: object) -> list[dict[str, Any]]:
-    """What the chart makes of these values, by helm; `a__b=1` is the value `a.b`. Hooks are left out."""
+def rendered(namespace: str = "default", /, *, hooks: object = False, **values: object) -> list[dict[str, Any]]:
+    """What the chart makes of these values, by helm; `a__b=1` is the value `a.b`. Either its hooks, or the rest."""
     words = [os.environ.get("HELM") or shutil.which("helm") or "helm", "template", "eco", "chart", "-n", namespace]
     for name, value in values.items():
         words += ["--set-json", f"{name.replace('__', '.')}={json.dumps(value)}"]
@@ -186,4 +186,4 @@ def rendered(namespace: str = "default", /, **values: object) -> list[dict[str, 
     if done.returncode:
         raise ValueError(done.stderr)
     documents = [document for document in yaml.safe_load_all(done.stdout) if document]
-    return [each for each in documents if "helm.sh/hook" not in each["metadata"].get("annotations", {})]
+    return [each for each in documents if ("helm.sh/hook" in each["metadata"].get("annotations", {})) == hooks]

@@ -169,9 +169,14 @@ def test_a_store_without_a_place_is_refused(provider: str, key: str) -> None:
         rendered(config__snapshot__provider=provider)
 
 
+def test_a_bucket_without_its_kind_of_store_is_refused() -> None:
+    with pytest.raises(ValueError, match="a bucket needs s3"):
+        rendered(config__snapshot__bucket="mine")
+
+
 def test_the_pod_of_helm_test_may_go_where_the_members_do() -> None:
     where = {"nodeSelector": {"disk": "fast"}, "tolerations": [{"key": "etcd", "operator": "Exists"}]}
-    assert where.items() <= one("Pod", rendered(**where))["spec"].items()
+    assert where.items() <= one("Pod", rendered(hooks=True, **where))["spec"].items()
 
 
 def test_backups_into_configmaps_are_refused() -> None:
