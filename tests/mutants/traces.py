@@ -598,9 +598,9 @@ TRACES = (
     ),
     mutant(
         "set back: a majority that has forgotten leads",
-        "eco/core/lifecycle.py",
-        " or forgetting.outvoted(view, memory, policy):",
-        ":",
+        "eco/core/situation.py",
+        "setback.doubt(view) or outvoted(view, memory, policy)",
+        "setback.doubt(view)",
         f"{REVERTS}machines_from_images_lead_nobody_who_has_more",
     ),
     mutant(
