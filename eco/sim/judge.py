@@ -245,7 +245,9 @@ class Judge:
 
     def volume_of(self, name: str) -> str:
         """The volume that the newest record of this machine names, "" when there is none."""
-        newest = max((c for c in self.charters.values() if c.founders), key=_number)
+        newest = max((c for c in self.charters.values() if c.founders), key=_number, default=None)
+        if newest is None:
+            return ""
         records = [newest.founders, *(roster.voters for roster in self.rosters.get(newest.number, []))]
         return next((v.volume for voters in reversed(records) for v in voters if v.name == name), "")
 

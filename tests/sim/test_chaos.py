@@ -156,3 +156,7 @@ def test_nobody_is_blamed_for_a_loss_of_the_very_moment() -> None:
             stage.judge.promotes(leads, cluster, cluster.leader)
 
     told("abc", story)
+
+
+def test_disks_can_be_put_right_before_anything_is_founded() -> None:
+    assert Stage(1, "a").judge.volume_of("a") == ""
