@@ -159,4 +159,11 @@ def test_nobody_is_blamed_for_a_loss_of_the_very_moment() -> None:
 
 
 def test_disks_can_be_put_right_before_anything_is_founded() -> None:
-    assert Stage(1, "a").judge.volume_of("a") == ""
+    stage = Stage(1, "a")
+
+    async def story() -> None:
+        stage.put_disks_right()
+        assert stage.judge.volume_of("a") == ""
+
+    with stage.playing():
+        stage.play(story())
