@@ -379,6 +379,9 @@ class DataDirectory(Protocol):
     def stamp(self, label: str, stamp: Stamp) -> None:
         """Replace the stamp durably."""
 
+    def prepare(self, label: str) -> None:
+        """Make `member/` durably, before etcd does: it tells a log that was never made from one that was deleted."""
+
     def set_aside(self, label: str, why: str, then: Stamp) -> None:
         """Rename `member/`, if there is one, into `eco/old/`, then write `then`. Repeatable."""
 

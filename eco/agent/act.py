@@ -194,6 +194,7 @@ class Actor(Struct, frozen=True):
         first = None
         if step.charter is not None:
             await self._follow(step.charter)
+            self.world.data.prepare("start.member")
             pairs = tuple((v.name, url) for v in step.charter.founders for url in v.peer_urls)
             first = FirstStart(pairs, token=step.charter.token, state="new")
         elif step.join is not None:
@@ -264,7 +265,8 @@ class Actor(Struct, frozen=True):
 
     async def _set_aside(self, step: SetAside, o: Observation) -> str:
         await self.world.restoring.forget()  # it is of the old data set
-        old = seen.disk(o).stamp
+        disk = seen.disk(o)
+        old = disk.stamp
         fresh = Stamp(
             name=o.me,
             incarnation=self.world.drawn(),
@@ -272,6 +274,7 @@ class Actor(Struct, frozen=True):
             cluster=o.cluster,
             registry_id=old.registry_id,
             join=old.join,
+            discarded=(old.incarnation,) if disk.stillborn else (),
         )
         self.world.data.set_aside("aside", step.why, fresh)
         return "an empty data set is begun"

@@ -435,7 +435,8 @@ class Stamp(Struct, frozen=True):
     data set is not begun yet; the old data, if any, is set aside before it is started.
     `rosters` are the last rosters seen, so that a record never depends on the store alone.
     `pledge` forbids the start of this data set, `side` is what is being made ready beside it, and `discarded` are the
-    incarnations of earlier such ones, which will never be: a create that came late may have founded from one.
+    incarnations that never were and never will be: of earlier such ones, from which a create that came late may have
+    founded, and of a founder whose etcd ended before it had a log.
     `unsynced` is what etcd said when the disk failed to keep what it wrote: it may read well and be gone after a power
     cut. `etcd` is the earliest version among the members when this data set served last: etcd keeps its data in the
     form of that one.
@@ -490,6 +491,14 @@ class Disk(Struct, frozen=True):
     restored: Restored | None = None
     committed: int = 0
     """The last raft index that this member is known to have heard was committed."""
+    blank: bool = False
+    """`member/` is there, and etcd has made no log in it."""
+
+    @property
+    def stillborn(self) -> bool:
+        """Whether etcd was started here and ended before it could vote. Data that was deleted looks otherwise: the
+        `member/` that was made before the start is gone with it."""
+        return self.blank and self.stamp.started and not self.stamp.etcd
 
     @property
     def given_up(self) -> tuple[DataSet, ...]:
@@ -713,7 +722,7 @@ class Report(Struct, frozen=True):
     forfeited: bool = False
     """Its side directory is lost for good, although its charter founded."""
     discarded: tuple[str, ...] = ()
-    """The incarnations of side directories that it has discarded, as in its stamp."""
+    """The incarnations that never were and never will be, as in its stamp."""
     unable: str = ""
     """Why it cannot make the best data ready itself (the store denies it, the disk is full); others may."""
     aside: tuple[DataSet, ...] = ()

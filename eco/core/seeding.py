@@ -11,6 +11,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from eco.core.model import Holding, Instance, Origin, Presence, Report, Verdict, Voter
+from eco.core.quorum import majority
 from eco.core.sight import Known, Unknown
 from eco.core.steps import Found, Hold, Start, Step
 from eco.core.view import LOST, Evidence, View
@@ -31,7 +32,7 @@ def birth(view: View, memory: Memory, policy: Policy) -> Step:
         return Hold(f"{first}, first by name, founds the cluster with {names(founders)}")
     number = view.next_number
     voters = tuple(_founder(view, instance) for instance in founders)
-    what = "the cluster" if number == 1 else f"generation {number}, as every founder of the earlier one was wiped"
+    what = "the cluster" if number == 1 else f"generation {number}, as nothing is left of the earlier one"
     several = f"{names(founders)} are all empty and see the same registry"
     return Found(number, voters, f"{several if len(founders) > 1 else f'{first} is empty, and alone'}: found {what}")
 
@@ -90,28 +91,33 @@ def unwatched_word(view: View, memory: Memory, policy: Policy) -> str:
     return f"an order or a written list says that {listed(given_up)} will not come back; {wait}"
 
 
+def may_have_served(view: View) -> str:
+    """Why the newest generation may have acknowledged a write; "" where it died at once. Silence in the registry proves
+    nothing, as etcd serves without it: the founders' own disks have to tell that no quorum of them ever had a log
+    (decision 0005)."""
+    charter = view.charter
+    if charter is None or view.registry is None:
+        return ""
+    if charter.origin is not Origin.NOTHING or view.rosters or view.registry.alive.counter:
+        return f"generation {charter.number} has lived"
+    begun = [v.name for v in charter.founders if view.evidence(v) is not Evidence.FORFEITED]
+    quorate = len(begun) >= majority(len(charter.founders))
+    return f"generation {charter.number} may have served on {listed(begun)}" if quorate else ""
+
+
 def _earlier_life(view: View, memory: Memory, policy: Policy) -> str:
-    """Why an earlier charter forbids a birth. It does not when that generation died at once:
-    it never served (its leader would have beaten `alive`), never changed its voters, and every
-    founder is proven wiped or gone."""
+    """Why an earlier charter forbids a birth. It does not when that generation died at once, and every founder is
+    proven lost."""
     charter, registry = view.charter, view.registry
     if any(order.accept_data_loss for order in view.orders):
         return unwatched_word(view, memory, policy)
     if charter is None or registry is None:
         beaten = registry is not None and registry.alive.counter > 0
         return "a cluster has lived under this registry, which has lost its charter" if beaten else ""
-    if charter.origin is not Origin.NOTHING or view.rosters or registry.alive.counter:
-        return f"generation {charter.number} has lived, and no empty cluster takes its place unasked"
+    if lived := may_have_served(view):
+        return f"{lived}, and no empty cluster takes its place unasked"
     standing = [v.name for v in charter.founders if view.evidence(v) not in LOST]
-    if standing:
-        return f"generation {charter.number} was founded, and {listed(standing)} may hold its data"
-    if all(view.evidence(v) is Evidence.WIPED for v in charter.founders):
-        return ""
-    watched = view.o.now - memory.leaderless_since if memory.leaderless_since is not None else 0.0
-    if watched < policy.alive_watch:
-        left = policy.alive_watch - watched
-        return f"every founder is wiped or gone; watching the registry for a sign of life, {left:.0f} s more"
-    return ""
+    return f"generation {charter.number} was founded, and {listed(standing)} may hold its data" if standing else ""
 
 
 def _obstacle(view: View, instance: Instance) -> str:

@@ -14,7 +14,7 @@ from eco.core.claims import OTHER_DATA, holds_another
 from eco.core.decision import Memory
 from eco.core.forgetting import outvoted
 from eco.core.model import Data, Exit, Holding, Medium, Presence, Running, Stopped, Verdict
-from eco.core.seeding import listed, obstacle_to_birth
+from eco.core.seeding import listed, may_have_served, obstacle_to_birth
 from eco.core.setback import unborn
 from eco.core.sight import Unknown
 from eco.core.survivors import astray, nothing_left
@@ -257,11 +257,11 @@ def reseeding(view: View, memory: Memory, policy: Policy) -> str:
 
 
 def bereft(view: View, memory: Memory, policy: Policy) -> str:
-    """Everything is lost and there is nothing to restore from; the cluster once lived."""
+    """Everything is lost and there is nothing to restore from; the cluster once lived, or may have."""
     if view.registry is None or view.charter is None or view.quorum_seen or not view.voter_sets:
         return ""
     obstacle = obstacle_to_birth(view, memory, policy) if nothing_left(view) else ""
-    lived = view.rosters or view.registry.alive.counter or view.charter.number > 1
+    lived = may_have_served(view)
     return f"every voter's data is lost, and no snapshot is left: {obstacle}" if obstacle and lived else ""
 
 

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, assert_never
 from eco.core import apart, proof, setback
 from eco.core.agreement import odd_one
 from eco.core.model import Data, Intent, Origin, Presence, Running, Stopped
-from eco.core.quorum import has_quorum
+from eco.core.quorum import has_quorum, majority
 from eco.core.setups import objection, rest
 from eco.core.sight import Unknown
 from eco.core.steps import (
@@ -118,6 +118,9 @@ def _found(step: Found, view: View) -> str:
     voters = [v for voters in view.voter_sets for v in voters]
     if any(view.evidence(v) not in LOST for v in voters):
         return "I4: a founder of the earlier generation may live"
+    begun = sum(view.evidence(v) is not Evidence.FORFEITED for v in voters)
+    if voters and begun >= majority(len(voters)) and not accepted:
+        return "I2: a quorum of the earlier generation may have served"
     return proof.emptiness(view, step.founders) or proof.greeted(step.founders, registry)
 
 

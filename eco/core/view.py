@@ -50,7 +50,7 @@ class Evidence(Enum):
     HOLDING = "holding"
     DAMAGED = "damaged"
     FORFEITED = "forfeited"
-    """What was made ready as its first data is lost for good, before it was ever started."""
+    """It never had a log, and never will: what was made ready for it is lost, or its etcd ended before it made one."""
     WIPED = "wiped"
     GONE = "gone"
     GIVEN_UP = "given up"

@@ -1,6 +1,6 @@
 """The data directory: `member/`, which is etcd's, and `eco/`, which says whose data that is.
 
-    member/                     untouched
+    member/                     untouched; made, empty, before a founder's first start
     eco/stamp.json              the stamp of the data set; written before anything is reported
     eco/agent.lock              held by the one agent of this directory, with its pid
     eco/old/<time>-g<n>-<why>/  data that was set aside, with its stamp; nobody deletes it here
@@ -166,11 +166,16 @@ class EtcdDirectory:
             aside=self._set_asides(stamp),
             restored=self._restored(stamp),
             committed=found.committed,
+            blank=data is Data.ABSENT and not running and self._holdings.is_blank(),
         )
 
     def stamp(self, label: str, stamp: Stamp) -> None:
         """Replace the stamp durably."""
         self._durable.replace(label, self._stamp_file, dump(stamp))
+
+    def prepare(self, label: str) -> None:
+        """As `DataDirectory.prepare`."""
+        self._durable.make(label, self._member)
 
     def set_aside(self, label: str, why: str, then: Stamp) -> None:
         """Rename `member/`, if there is one, into `eco/old/` with a copy of its stamp, then write `then`.
@@ -262,8 +267,11 @@ class EtcdDirectory:
 
     def _move_aside(self, label: str, why: str) -> None:
         with explained(self._member):
-            anything = self._member.exists()
-        if anything:
+            there = self._member.exists()
+            empty = self._member.is_dir() and not self._member.is_symlink() and not any(self._member.iterdir())
+        if empty:
+            self._durable.remove_tree(f"{label}.empty", self._member)
+        elif there:
             aside = self._free(why)
             self._durable.make(f"{label}.old", self._old)
             self._durable.make(label, aside)

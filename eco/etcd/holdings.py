@@ -60,6 +60,12 @@ class Holdings:
         with explained(directory):
             return directory.is_dir() and wal.segments(directory) != ()
 
+    def is_blank(self) -> bool:
+        """Whether the directory is there without that of the log, which etcd renames into its place with the first
+        segment in it, before it talks to anybody (`Create` in server/storage/wal/wal.go)."""
+        with explained(self._path):
+            return self._path.is_dir() and not (self._path / "wal").exists()
+
     def look(self, *, running: bool, whole: bool) -> tuple[Data, Findings]:
         """What is there; while etcd runs, what was read before still stands. `whole`: every entry of the log is read.
 

@@ -53,6 +53,8 @@ class Volume:
     id: str
     stamp: Stamp | None = None
     files: Files | None = None
+    blank: bool = False
+    """There is a `member/` without files."""
     asides: dict[str, Aside] = field(default_factory=dict)
     sides: dict[int, Side] = field(default_factory=dict)
     known: tuple[Instance, ...] = ()
@@ -76,7 +78,7 @@ class Volume:
     def wipe(self) -> None:
         """Nothing is on it any more."""
         self.stamp, self.files, self.known, self.paused = None, None, (), False
-        self.asides, self.sides = {}, {}
+        self.asides, self.sides, self.blank = {}, {}, False
 
     def mend(self) -> None:
         """It is well."""
@@ -156,12 +158,18 @@ class Directory:
             aside=self._set_asides(volume, stamp),
             restored=self._restored(volume, stamp),
             committed=committed,
+            blank=volume.blank and not running,
         )
 
     def stamp(self, label: str, stamp: Stamp) -> None:
         """As `DataDirectory.stamp`."""
         self._effect(label)
         self._volume.stamp = stamp
+
+    def prepare(self, label: str) -> None:
+        """As `DataDirectory.prepare`."""
+        self._effect(label)
+        self._volume.blank = True
 
     def is_there(self) -> bool:
         """As `DataDirectory.is_there`."""
@@ -240,7 +248,7 @@ class Directory:
 
     def _move_aside(self, label: str, why: str) -> None:
         volume = self._volume
-        files, stamp = volume.files, volume.stamp
+        files, stamp, volume.blank = volume.files, volume.stamp, False
         if files is None:
             return
         self._effect(f"{label}.member")

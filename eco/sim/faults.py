@@ -179,7 +179,7 @@ def unlink(chaos: Chaos, machine: Machine, dice: random.Random, lasts: float) ->
     stamp = machine.volume.stamp
     if stamp is None or stamp.side is None:
         machine.lose_power()
-        machine.volume.files = None
+        machine.volume.files, machine.volume.blank = None, False
         machine.power_on()
 
 

@@ -296,7 +296,7 @@ class Judge:
         revisions = [self.ledger.pop(write) for write in missing]
         if not missing or self.obeying:
             return
-        if charter.loss is None and charter.origin is not Origin.NOTHING:
+        if charter.loss is None:
             self.violated(f"I2: {len(missing)} writes are lost, and charter {charter.number} does not say so")
         self._window(charter, min(revisions), kept)
         missing -= self.torn

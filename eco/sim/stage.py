@@ -328,12 +328,12 @@ class Stage:
         files = machine.volume.files
         if files is None:
             files, trouble = self._first(machine, flags)
-            if not trouble:
-                machine.volume.files = files
         if "feature-gates" in flags:
             trouble = f'invalid value "{flags["feature-gates"]}" for flag -feature-gates: unrecognized feature gate'
         if flags["listen-client-urls"] != machine.client_url:
             trouble = f"listen tcp {flags['listen-client-urls']}: {NOT_MINE}"
+        if not trouble:
+            machine.volume.files, machine.volume.blank = files, False
         process = Process(machine.name, machine.client_url, machine.peer_url, files, self._pids, machine.now())
         machine.process = process
         self.later(self.rng.uniform(*BOOT), lambda: self._boot(machine, process, trouble))

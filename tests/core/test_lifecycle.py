@@ -250,4 +250,4 @@ def test_whom_a_charter_has_adopted_has_lived_and_never_begins_as_a_founder() ->
 
     assert (unborn_since(View(o)), unborn_since(View(adopted))) == (False, True)
     assert tick(Memory(), o, POLICY).situation is Situation.CHARTERED
-    assert isinstance(tick(Memory(), adopted, POLICY).step, Hold)
+    assert tick(Memory(), adopted, POLICY).situation is Situation.BEREFT

@@ -239,17 +239,16 @@ def test_a_birth_needs_every_instance_empty_and_nothing_that_lived(cases: tuple[
     def permitted(case: Case, step: Found) -> bool:
         w = case.world
         first_life = w.book is Book.EMPTY and w.lies in (Lies.FRESH, Lies.WIPED, Lies.LATE)
-        died_at_once = w.book is Book.FRESH and w.lies is Lies.WIPED and all(p.says is Says.WIPED for p in w.peers)
         empty = all(p.where is Where.PRESENT and p.says in (Says.EMPTY, Says.WIPED) for p in w.peers)
         mine = "i" if w.lies is Lies.FRESH else "w"
         due = {w.me: f"{mine}{w.me}"} | {p.name: f"{'i' if p.says is Says.EMPTY else 'w'}{p.name}" for p in w.peers}
         return (
-            (first_life or died_at_once)
+            first_life
             and empty
             and w.where is Where.PRESENT
             and w.me == min(due)
             and {v.name: v.incarnation for v in step.founders} == due
-            and step.number == (2 if died_at_once else 1)
+            and step.number == 1
         )
 
     none_breaks(cases, Found, permitted)

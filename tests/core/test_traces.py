@@ -229,13 +229,33 @@ def test_two_wiped_founders_and_a_late_one_are_not_born_again() -> None:
     assert isinstance(decision.step, Hold)
 
 
-def test_a_generation_that_died_at_once_is_followed_by_another() -> None:
-    """22, the other way round: every founder is wiped and says so."""
-    step = settled(observation(World(Lies.WIPED, Runs.STOPPED, Book.FRESH, peers(Says.WIPED, Says.WIPED)))).step
+def emptied(book: Book, stillborn: str) -> Observation:
+    """Every founder's disk is empty; those of `stillborn` tell that their etcd never had a log."""
+    o = observation(World(Lies.WIPED, Runs.STOPPED, book, peers(Says.WIPED, Says.WIPED)))
+    assert isinstance(o.disk, Known)
+    never = {name: (f"i{name}",) if name in stillborn else () for name in "abc"}
+    disk = replace(o.disk.value, stamp=replace(o.disk.value.stamp, discarded=never["a"]))
+    told = {name: Known(replace(report, discarded=never[name])) for name, report in View(o).reports.items()}
+    return replace(o, disk=Known(disk), peers=told)
+
+
+@pytest.mark.parametrize("stillborn", ["ab", "ac", "bc", "abc"])
+def test_a_generation_that_died_at_once_is_followed_by_another(stillborn: str) -> None:
+    """22, the other way round: no quorum of the founders ever had a log."""
+    step = settled(emptied(Book.FRESH, stillborn)).step
     assert isinstance(step, Found)
     assert step.number == 2
-    lived = settled(observation(World(Lies.WIPED, Runs.STOPPED, Book.LIVED, peers(Says.WIPED, Says.WIPED))))
-    assert lived.situation is Situation.BEREFT
+    assert settled(emptied(Book.LIVED, stillborn)).situation is Situation.BEREFT
+
+
+@pytest.mark.parametrize("stillborn", ["", "a", "b", "c"])
+def test_a_generation_that_left_no_sign_of_life_may_have_served(stillborn: str) -> None:
+    """22. etcd needs no store to acknowledge writes."""
+    o = emptied(Book.FRESH, stillborn)
+    birth = settled(emptied(Book.FRESH, "abc")).step
+
+    assert settled(o).situation is Situation.BEREFT
+    assert "may have served" in vet(birth, View(o), Memory(), POLICY)
 
 
 # ---------------------------------------------------------------- 4, 12, 13: disks

@@ -136,10 +136,10 @@ def append_alone(fleet: Fleet, node: Node) -> None:
 
 
 def unclaimed(fleet: Fleet, during: float) -> None:
-    """No number is claimed or burnt for all this time, so far as the store can be read. Raises `VerdictError`."""
+    """No number is claimed or burnt for all this time, and no charter vanishes. Raises `VerdictError`."""
     charters = fleet.charters()
     try:
-        throughout(lambda: fleet.charters() in (charters, []), during, "no number is claimed")
+        throughout(lambda: fleet.charters() == charters or not fleet.store.is_dir(), during, "no number is claimed")
     except AssertionError as claimed:
         raise VerdictError(f"{claimed}: {fleet.charters()[len(charters) :]}") from claimed
 

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 from tests.e2e.patience import eventually
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping
+    from collections.abc import Callable, Mapping
 
     from tests.e2e.harness import Fleet, Node
 
@@ -29,6 +29,18 @@ def begin_anew(fleet: Fleet, flags: Mapping[str, str]) -> None:
 def has(node: Node, flag: str) -> bool:
     pid = node.etcd_pid()
     return pid is not None and flag.encode() in Path(f"/proc/{pid}/cmdline").read_bytes().split(b"\0")
+
+
+def test_a_birth_that_a_wrong_flag_spoiled_needs_no_word_but_the_right_flag(new_fleet: Callable[..., Fleet]) -> None:
+    fleet = new_fleet("abc", extra={"etcd": {"extra-flags": {"feature-gates": "Nonsense=true"}}})
+    fleet.start()
+    for node in fleet.nodes.values():
+        node.says("before it ha. written anything.*feature-gates", within=30)
+
+    begin_anew(fleet, {"feature-gates": "InitialCorruptCheck=true"})
+
+    fleet.healthy(within=60)
+    assert not any((node.data / "eco" / "old").exists() for node in fleet.nodes.values())
 
 
 def test_a_changed_flag_restarts_one_etcd_after_another_and_the_leaders_last(trio: Fleet) -> None:

@@ -506,3 +506,19 @@ def test_a_stamp_that_eco_has_not_drawn_is_corrupt(data: EtcdDirectory, field: s
 
     with pytest.raises(Corrupt, match=rf"stamp\.json has the {field} .*, which eco has never drawn"):
         data.look(running=False)
+
+
+@pytest.mark.parametrize(
+    ("left", "stillborn"), [("member", True), ("member/snap", True), ("member/wal", False), ("eco", False)]
+)
+def test_a_log_that_was_never_made_is_told_from_one_that_was_deleted(
+    data: EtcdDirectory, left: str, *, stillborn: bool
+) -> None:
+    data.prepare("start.member")
+    data.stamp("start.stamp", MINE)
+    (data.path / "member").rmdir()
+    (data.path / left).mkdir(parents=True, exist_ok=True)
+
+    assert data.look(running=False).stillborn is stillborn
+    data.stamp("remember.stamp", replace(MINE, etcd="3.6.14"))
+    assert not data.look(running=False).stillborn

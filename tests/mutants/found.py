@@ -2,13 +2,29 @@
 
 from __future__ import annotations
 
-from tests.mutants.mutant import mutant
+from tests.mutants.mutant import Edit, Mutant, mutant
 
 STAGE, RECOVERIES = "tests/sim/test_stage.py::test_", "tests/sim/test_traces_of_recoveries.py::test_"
 UNLISTED = "tests/sim/test_unlisted_voters.py::test_"
 UPKEEP = "tests/sim/test_upkeep_on_stage.py::test_"
+BIRTHS = "tests/sim/test_traces_of_births.py::test_"
 
 FOUND = (
+    Mutant(
+        "found: a generation without a sign of life has never served",
+        (
+            Edit("eco/core/seeding.py", "quorate = len(begun) >= majority(len(charter.founders))", "quorate = False"),
+            Edit("eco/core/vetting.py", "if voters and begun >= majority(len(voters)) and not accepted:", "if False:"),
+        ),
+        (f"{BIRTHS}a_cluster_that_served_unseen_by_the_store_is_not_born_again",),
+    ),
+    mutant(
+        "found: data that was deleted counts as never made",
+        "eco/core/model.py",
+        "return self.blank and self.stamp.started",
+        "return self.stamp.started",
+        f"{BIRTHS}a_cluster_that_served_unseen_by_the_store_is_not_born_again",
+    ),
     mutant(
         "found: a manifest that meant nothing once is never read again",
         "eco/snapshots/archive.py",

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import pytest
 
+from eco.core.decision import Situation
+from eco.sim.script_deeds import RIGHT, WRONG
 from eco.sim.stage import Provider, Stage, healthy
 from eco.sim.store import Objects
 from tests.sim.stories import BORN, INSTANT, LONG, SEED, WELL, holds, mount_late, played, serving, told, wipe
@@ -96,5 +98,49 @@ def test_two_wiped_founders_and_a_late_one_are_not_born_again_trace22() -> None:
         await stage.for_seconds(LONG)
         late.mount(right)
         await stage.until(healthy("abc"), WELL, "recovered from the one that was late")
+
+    played(stage, story)
+
+
+@pytest.mark.parametrize("stamps", ["lost", "kept"])
+@pytest.mark.parametrize("names", ["a", "abc"])
+def test_a_cluster_that_served_unseen_by_the_store_is_not_born_again(names: str, stamps: str) -> None:
+    """No agent has seen it serve, either."""
+    stage = Stage(SEED, names)
+
+    async def story() -> None:
+        stage.start()
+        machines = list(stage.machines.values())
+        await stage.until(lambda _: all(m.process for m in machines), BORN, "started", every=INSTANT)
+        for machine in machines:
+            machine.supervised = False
+            machine.kill_agent()
+        await stage.until(lambda stage: stage.judge.acknowledged > 3, BORN, "written to")
+        for machine in machines:
+            machine.lose_power()
+            stamp = machine.volume.stamp
+            machine.volume.wipe()
+            machine.volume.stamp = stamp if stamps == "kept" else None
+            machine.supervised = True
+            machine.power_on()
+        await stage.for_seconds(LONG)
+        assert {m.agent.decision.situation for m in machines if m.agent and m.agent.decision} == {Situation.BEREFT}
+
+    assert list(played(stage, story).judge.charters) == [1]
+
+
+@pytest.mark.parametrize("names", ["a", "abc"])
+def test_a_birth_that_a_wrong_flag_spoiled_needs_no_word_but_the_right_flag(names: str) -> None:
+    stage = Stage(SEED, names)
+
+    async def story() -> None:
+        for machine in stage.machines.values():
+            machine.flags = WRONG
+        stage.start()
+        await stage.for_seconds(LONG)
+        assert not stage.judge.acknowledged
+        for machine in stage.machines.values():
+            machine.configure(RIGHT)
+        await stage.until(healthy(names), BORN, "born")
 
     played(stage, story)
