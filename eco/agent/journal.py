@@ -60,6 +60,7 @@ class Journal:
     """The last decisions since this agent began, the newest first. A step and its outcome are one."""
     _last: str = field(default="", repr=False)
     _waited_in: Situation | None = field(default=None, repr=False)
+    _orders: set[str] = field(default_factory=set, repr=False)
 
     def waited(self, ticked: Ticked, o: Observation, at: str) -> None:
         """Write a wait, if its sentence (numbers apart) is a new one."""
@@ -93,9 +94,15 @@ class Journal:
 
     def ordered(self, order: Order, me: str, at: str, outcome: str) -> None:
         """Append one line for the operator's word; it is nobody's decision, and in no situation."""
+        self._orders.add(order.nonce)
         because = f"{order.by} gave an order for claim {order.number}"
         facts = {"order": as_json(order)}
         self._append({"at": at, "me": me, "step": "Order", "because": because, "outcome": outcome, "facts": facts})
+
+    def heard(self, order: Order, me: str, at: str) -> None:
+        """Append an order that stands in the registry, once: it was given elsewhere, or while no agent ran."""
+        if order.nonce not in self._orders:
+            self.ordered(order, me, at, "read in the registry")
 
     def _append(self, entry: Mapping[str, object]) -> None:
         line = json.dumps({"version": 1, **entry}, separators=(",", ":")).encode() + b"\n"

@@ -182,6 +182,8 @@ class Loop:
         ticked = self._decide(o)
         self._publish(o, ticked.decision, self.world.now() - began)
         self.records.keep(o, tasks, self.memory)
+        for order in view_of(o).orders:
+            self.journal.heard(order, o.me, self.world.wall())
         if self.intent.stopping_since is None and dismissed(view_of(o)):
             log.warning("The group is to have no instance any more: stopping in order, for good.")
             self.dismissed = True

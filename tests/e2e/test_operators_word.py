@@ -85,6 +85,7 @@ def test_the_word_is_given_on_one_machine_with_every_agent_stopped(new_fleet: Ca
     revive(others(fleet, survivor))
     charter = recovered(fleet, since, 2, within=FOLLOWED)
     check_loss(fleet, charter, cluster)
+    assert [line["outcome"] for line in survivor.journal() if line["step"] == "Order"] == ["read in the registry"]
 
 
 def test_who_reports_is_not_lost_whoever_says_so(new_fleet: Callable[..., Fleet]) -> None:

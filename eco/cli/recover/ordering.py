@@ -89,7 +89,7 @@ async def give(request: RecoverRequest, config: Config, registry: Registry) -> t
     except Unavailable as fault:
         me = config.provider.me
         order = await registry.order(order_of(request, me, _now()))
-        return order, f"it was written without this node's agent, whose journal does not know it ({fault})"
+        return order, f"it was written without this node's agent ({fault}); each agent journals it when it reads it"
     outcome = parse(RecoverOutcome, response.body, "the agent's answer")
     return outcome.order, "this node's agent has written it, and its journal says so"
 
