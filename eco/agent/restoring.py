@@ -210,7 +210,6 @@ class Restoring:
             index=index or told.consistent_index,
             revision=told.revision,
             dropped="; ".join(filter(None, (dropped, made.because if dropped or lossy != made.bumped else ""))),
-            alarms=tuple(sorted({kind for _, kind in made.alarms})),
             term=told.term,
         )
         if dropped:

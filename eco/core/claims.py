@@ -147,12 +147,11 @@ def _sign_of_life(view: View, memory: Memory, policy: Policy) -> str:
 
 def _too_soon(view: View, memory: Memory, policy: Policy) -> str:
     """Nobody was seen to serve, and that was not watched for long enough."""
-    waited = leaderless(view, memory)
-    if waited < policy.leaderless:
+    if electing(view, memory, policy):
         return "no quorum serves at this look: it may be an ordinary election"
     if word := unwatched_word(view, memory, policy):
         return word
-    left = policy.alive_watch - waited
+    left = policy.alive_watch - leaderless(view, memory)
     watching = f"watching the registry for a sign of life, {left:.0f} s more"
     if left > 0 and _word_alone(view):
         return f"{watching}: no disk of the last voters speaks for itself"
@@ -224,6 +223,16 @@ def _unread(view: View) -> str:
 def leaderless(view: View, memory: Memory) -> float:
     """For how many seconds no quorum has been seen to serve."""
     return view.o.now - memory.leaderless_since if memory.leaderless_since is not None else 0.0
+
+
+def electing(view: View, memory: Memory, policy: Policy) -> bool:
+    """Whether a leader may yet turn up. None can where every node tells that it is empty, each voter on the very volume
+    that held its data (decision 0046)."""
+    voters = [v for voters in view.voter_sets for v in voters]
+    wiped = all(view.evidence(v) is Evidence.WIPED and not _unproven(view, v) for v in voters)
+    held = {view.holding, *(report.holding for report in view.reports.values())}
+    extinct = voters != [] and wiped and held == {Holding.EMPTY} and not strangers(view)
+    return not extinct and leaderless(view, memory) < policy.leaderless
 
 
 def missed(view: View, memory: Memory) -> float:

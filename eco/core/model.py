@@ -411,7 +411,7 @@ class Restored(Struct, frozen=True):
     """`eco/next/<number>/restored.json`, written last: the side directory is whole and verified.
 
     `index` and `revision` are the last ones kept; `dropped` is a sentence on what of the source was not
-    kept, "" when all of it was. `alarms` are those that lie in the data.
+    kept, "" when all of it was.
     """
 
     number: int
@@ -421,7 +421,6 @@ class Restored(Struct, frozen=True):
     index: int
     revision: int
     dropped: str = ""
-    alarms: tuple[str, ...] = ()
     term: int = 0
     """Of the entry `index`; 0 where etcd 3.4 had written it."""
 

@@ -213,7 +213,10 @@ def _alive(view: View, memory: Memory, policy: Policy) -> str:
     began, moved, now = memory.leaderless_since, memory.alive_moved, view.o.now
     if view.quorum_seen or any(r.serving for r in view.reports.values()):
         return "I4: somebody serves"
-    if began is None or now - began < policy.leaderless:
+    voters = [v for voters in view.voter_sets for v in voters]
+    bare = view.holding is Holding.EMPTY and all(r.holding is Holding.EMPTY for r in view.reports.values())
+    nobody = bare and all(view.evidence(v) is Evidence.WIPED and not _unproven_wipe(view, v) for v in voters)
+    if began is None or (now - began < policy.leaderless and not nobody):
         return "I4: this may be an ordinary election"
     if moved is not None and moved > began + policy.leaderless and now - moved < policy.alive_watch:
         return "I4: a leader's agent counts in the registry"

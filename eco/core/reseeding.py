@@ -17,7 +17,7 @@ from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
 
-from eco.core.claims import UNLISTED, leaderless, obstacle_to_claim, obstacle_to_source
+from eco.core.claims import UNLISTED, electing, obstacle_to_claim, obstacle_to_source
 from eco.core.instants import instant
 from eco.core.model import (
     MEMBER,
@@ -58,7 +58,7 @@ def due(view: View, memory: Memory, policy: Policy) -> str:
     charter = view.charter
     if view.registry is None or charter is None or view.quorum_seen or charter.number < view.newest:
         return ""
-    if leaderless(view, memory) < policy.leaderless:
+    if electing(view, memory, policy):
         return ""
     return breach(view) or ("an operator asked for a recovery" if view.orders else "")
 

@@ -58,7 +58,7 @@ async def test_a_lone_survivors_data_goes_on_as_a_new_generation(
     assert {"ready", "restore"} <= stages
     restored = data.look(running=False).restored
     assert restored is not None
-    assert (restored.revision, restored.dropped, restored.alarms) == (revision, "", ())
+    assert (restored.revision, restored.dropped) == (revision, "")
     assert restored.index >= old.last_index
     assert data.look(running=False).cluster_id == old.cluster_id
     then = Stamp(

@@ -11,7 +11,7 @@ from msgspec.structs import replace
 from eco.core.decision import Memory, Situation
 from eco.core.drawing import BEGINNINGS, BY_OTHERS, LEADS, End, document
 from eco.core.lifecycle import TABLE
-from eco.core.model import ArchiveView, Join, Observation, Origin, Running, Setup, Upkeep
+from eco.core.model import ArchiveView, Group, Instance, Join, Observation, Origin, Running, Setup, Upkeep
 from eco.core.policy import Policy
 from eco.core.setback import unborn as unborn_since
 from eco.core.sight import Known
@@ -226,6 +226,9 @@ def test_a_learner_whose_voters_are_lost_makes_no_snapshot_ready_while_its_etcd_
     assert decision.step == Hold("no quorum serves; awaiting b and c")
 
 
+TERMINATED = Known(Group((Instance("a", "a"),), 3, ("b", "c"), identity="acct"))
+
+
 def test_every_step_of_the_table_is_taken_in_some_world() -> None:
     declared = {(row.situation, step) for row in TABLE for step in row.steps}
     some = (*islice(worlds(), 0, None, 101), *SELDOM, *(before for before, *_ in ARROWS))
@@ -235,7 +238,7 @@ def test_every_step_of_the_table_is_taken_in_some_world() -> None:
     moved = [replace(observation(world), peer_url="http://new:2380") for world in (serving, idle)]
     taken |= {
         (at_once.situation, type(at_once.step))
-        for at_once in (tick(Memory(), o, POLICY) for o in (*moved, bystander()))
+        for at_once in (tick(Memory(), o, POLICY) for o in (*moved, replace(bystander(), peers={}, group=TERMINATED)))
     }
     assert declared <= taken
 

@@ -200,7 +200,9 @@ def over(w: Wreck) -> bool:
 
 def silent(w: Wreck) -> bool:
     """Nobody has beaten, for as long as somebody might."""
-    return w.watched is Watched.LONG or (w.watched is Watched.MOMENT and not word_alone(w))
+    extinct = w.mine is Mine.WIPED and set(w.others) == {Says.WIPED}
+    brief = w.watched is Watched.MOMENT or (w.watched is Watched.NOTHING and extinct)
+    return w.watched is Watched.LONG or (brief and not word_alone(w))
 
 
 def word_alone(w: Wreck) -> bool:

@@ -5,12 +5,15 @@ from __future__ import annotations
 import pytest
 from msgspec.structs import replace
 
-from eco.core.model import ArchiveView, DataSet, Holding, Snapshot, Work
+from eco.core.decision import Memory, Situation
+from eco.core.model import ArchiveView, DataSet, Holding, Medium, Origin, Snapshot, Work
 from eco.core.sight import Known
 from eco.core.steps import Found, Hold, Restore
 from eco.core.survivors import preceding
+from eco.core.tick import tick
+from eco.core.vetting import vet
 from eco.core.view import View
-from tests.core.scenes import bare, burnt, founding, made_ready, mine, nothing, says, scene, settled, voter
+from tests.core.scenes import POLICY, bare, burnt, founding, made_ready, mine, nothing, says, scene, settled, voter
 
 FIVE = founding(1, tuple(voter(name) for name in "abcde"))
 LOST = {"c": None, "d": None, "e": None}
@@ -80,3 +83,25 @@ def test_who_cannot_see_the_snapshots_leaves_them_to_the_next() -> None:
     )
     assert isinstance(settled(seeing).step, Hold)
     assert isinstance(settled(blind).step, Restore)
+
+
+def test_no_leader_is_awaited_where_every_voters_own_disk_is_empty() -> None:
+    """Anything less leaves somebody who may yet be elected, or a disk that may yet be mounted."""
+    side, restored = made_ready(source="at50", origin=Origin.SNAPSHOT)
+    disk, wiped = bare(side=side, restored=restored), {"b": nothing("b"), "c": nothing("c")}
+    unproven = founding(1, (voter("a"), voter("b"), replace(voter("c"), medium=Medium.EPHEMERAL)))
+    o = scene(disk, wiped, snapshots=(snapshot(50),))
+    others = (
+        scene(disk, wiped | {"c": None}, gone=("c",), snapshots=(snapshot(50),)),
+        scene(disk, wiped | {"d": None}, snapshots=(snapshot(50),)),
+        scene(disk, wiped | {"d": says("d", Holding.HOLDING)}, snapshots=(snapshot(50),)),
+        scene(disk, wiped, charters=(unproven,), snapshots=(snapshot(50),)),
+    )
+
+    first = tick(Memory(), o, POLICY)
+
+    assert isinstance(first.step, Found)
+    for other in others:
+        decision = tick(Memory(), other, POLICY)
+        assert decision.situation is Situation.WAITING_FOR_QUORUM
+        assert vet(first.step, View(other), decision.memory, POLICY).startswith("I4")
