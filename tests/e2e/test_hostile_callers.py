@@ -20,7 +20,7 @@ import pytest
 from tests.e2e.harness import STATUS_PORT
 from tests.e2e.patience import throughout
 from tests.e2e.processes import resident_bytes
-from tests.e2e.recovery import QUICK, check_loss, destroy, newest, others, recovered, revive
+from tests.e2e.recovery import QUICK, check_loss, destroy, newest, others, recovered, revive, unclaimed
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
@@ -207,14 +207,14 @@ def test_who_speaks_for_a_lost_member_delays_a_recovery_and_never_misleads_it_ro
     fleet = new_fleet(extra=QUICK).born()
     cluster, survivor = newest(fleet)[1], fleet.leader()
     mute, empty = others(fleet, survivor)
-    truth, charters = mute.status(), fleet.charters()
+    truth = mute.status()
     fleet.ledger.flowing()
 
     since = destroy([mute, empty])
     empty.revive()
     with liar(mute, lies(truth, **LIES[lie])):
-        survivor.explains(mute.name, within=30)
-        throughout(lambda: fleet.charters() == charters, LASTS, "nothing is founded")
+        survivor.shows("WAITING_FOR_QUORUM", within=30)
+        unclaimed(fleet, 2 * LASTS)
 
     revive([mute])
     charter = recovered(fleet, since, 2, within=60)
