@@ -267,6 +267,9 @@ class Actor(Struct, frozen=True):
         await self.world.restoring.forget()  # it is of the old data set
         disk = seen.disk(o)
         old = disk.stamp
+        if disk.stillborn:  # what shows it goes aside, and must not be all that does
+            old = replace(old, discarded=(old.incarnation,))
+            self.world.data.stamp("aside.stillborn", old)
         fresh = Stamp(
             name=o.me,
             incarnation=self.world.drawn(),
@@ -274,7 +277,7 @@ class Actor(Struct, frozen=True):
             cluster=o.cluster,
             registry_id=old.registry_id,
             join=old.join,
-            discarded=(old.incarnation,) if disk.stillborn else (),
+            discarded=(old.incarnation,) if old.incarnation in old.discarded else (),
         )
         self.world.data.set_aside("aside", step.why, fresh)
         return "an empty data set is begun"

@@ -290,11 +290,13 @@ class Backups:
         """A snapshot is under way; gives how long it has been."""
         began = self.world.now()
         self._saving = 0.0
+        self.world.care.note(saving=True)
         self.changed()
         try:
             yield lambda: self.world.now() - began
         finally:
             self._saving = None
+            self.world.care.note(saving=False)
             self.changed()
 
     async def _store(self, view: View, stream: AsyncGenerator[bytes], version: str, size: int) -> Snapshot:

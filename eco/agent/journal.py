@@ -100,7 +100,7 @@ class Journal:
         self._append({"at": at, "me": me, "step": "Order", "because": because, "outcome": outcome, "facts": facts})
 
     def heard(self, order: Order, me: str, at: str) -> None:
-        """Append an order that stands in the registry, once: it was given elsewhere, or while no agent ran."""
+        """Append an order of the registry that is new to this agent: it was given elsewhere, or while no agent ran."""
         if order.nonce not in self._orders:
             self.ordered(order, me, at, "read in the registry")
 

@@ -59,6 +59,15 @@ RECENT = 5.0
 """Seconds for which a listing of the snapshots stands. A question that takes longer than a look goes on beside it."""
 
 
+@dataclass(frozen=True)
+class _Listing:
+    """A question for the snapshots, when it was asked, and how those were then who could have added one."""
+
+    at: float
+    writers: object
+    question: asyncio.Task[Sight[ArchiveView]]
+
+
 @dataclass
 class Looker:
     """Looks at the world of one node. `group` and `instance` are kept by the provider's watch."""
@@ -70,7 +79,7 @@ class Looker:
     """The instances of the provider's last good answer."""
     _outgrown: int = 0
     """The process id of an etcd that has answered. So it has had a leader, and its log goes further than was read."""
-    _archive: tuple[float, asyncio.Task[Sight[ArchiveView]]] | None = field(default=None, repr=False)
+    _listing: _Listing | None = field(default=None, repr=False)
 
     def heard(self, group: Group) -> None:
         """Take in a good answer of the provider."""
@@ -112,7 +121,7 @@ class Looker:
             known += tuple(each for each in unlisted if each.name in peers)
         probes, archive = await asyncio.gather(
             _instead({}) if served else self._probes(disk, registry, group, known, deadline),
-            _instead(NOT_ASKED) if served else self._snapshots(disk, registry, deadline),
+            _instead(NOT_ASKED) if served else self._snapshots(disk, registry, peers, deadline),
         )
         process, work = self.world.child.look(), self.world.restoring.work
         bare = isinstance(disk, Known) and disk.value.data is Data.ABSENT
@@ -171,27 +180,32 @@ class Looker:
             return Known(replace(disk, last_term=0, last_index=0, committed=0))
         return Known(disk)
 
-    async def _snapshots(self, disk: Sight[Disk], registry: Sight[RegistryView], deadline: float) -> Sight[ArchiveView]:
+    async def _snapshots(
+        self, disk: Sight[Disk], registry: Sight[RegistryView], peers: dict[str, Sight[Report]], deadline: float
+    ) -> Sight[ArchiveView]:
         """The snapshots: asked when they may be all that is left. A hasty look does not wait for them, and no second
-        one waits for the same question."""
+        one waits for the same question. Who has stopped saving, or is back empty, may have left one since it was asked.
+        """
         lived = isinstance(registry, Known) and registry.value.charters != ()
         empty = isinstance(disk, Known) and disk.value.data is Data.ABSENT
         if not lived and not empty:
             return NOT_ASKED
-        patience = 0.0
-        if self._archive is None or (self._archive[1].done() and self.world.now() - self._archive[0] > RECENT):
+        reports = (sight.value for sight in peers.values() if isinstance(sight, Known))
+        writers = (self.world.care.facts.saving, {(r.incarnation, r.holding, r.saving) for r in reports})
+        patience, now, last = 0.0, self.world.now(), self._listing
+        if last is None or (last.question.done() and (now - last.at > RECENT or last.writers != writers)):
             question = asyncio.create_task(_sight(LISTING, restorable, self.world.archive))
-            self._archive = (self.world.now(), question)
+            last = self._listing = _Listing(now, writers, question)
             patience = deadline if deadline > HASTE else 0.0
-        asked = self._archive[1]
-        await asyncio.wait((asked,), timeout=patience)
-        return asked.result() if asked.done() else Unknown("the store's snapshots are being looked at")
+        await asyncio.wait((last.question,), timeout=patience)
+        stands = last.question.done() and last.writers == writers
+        return last.question.result() if stands else Unknown("the store's snapshots are being looked at")
 
     def end(self) -> None:
         """Abandon what is being asked beside the look."""
-        if self._archive is not None:
-            self._archive[1].cancel()
-            self._archive = None
+        if self._listing is not None:
+            self._listing.question.cancel()
+            self._listing = None
 
     async def _mine(self, instance: Instance | None, known: tuple[Instance, ...], deadline: float) -> Sight[Cluster]:
         if instance is None:

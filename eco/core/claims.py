@@ -215,6 +215,8 @@ def _unread(view: View) -> str:
     order, archive = ordered(view), view.o.archive
     if isinstance(archive, Unknown) and (order or not lossless(view)):
         return f"the snapshots in the store are not known: {archive.because}"
+    if (savers := view.savers) and not order and not lossless(view):
+        return f"awaiting the snapshot that {listed(savers)} is storing"
     keys = {s.key for s in archive.value.snapshots} if isinstance(archive, Known) else set()
     missing = order.snapshot if order and order.snapshot not in keys else ""
     return f"the ordered snapshot {missing} is not in the store, or is corrupt" if missing else ""

@@ -641,7 +641,8 @@ class Upkeep(Struct, frozen=True):
     that may be tried again from `not_before` on. `window`: this is the time of day for it. `asked`: a person wants it.
     `sync` is how many seconds etcd lately took to have its log on the disk, None where nobody can say. `compared` are
     the last two comparisons of the members' data, made by the leader's agent one right after the other. `saved` is
-    when the newest snapshot was last known to hold everything, on the observation's clock; `saves`: there are any.
+    when the newest snapshot was last known to hold everything, on the observation's clock; `saves`: there are any;
+    `saving`: this node is taking one.
     `passed` are generation and raft index of a snapshot that goes further than the very cluster that it was taken of.
     `contested`: somebody else counts in the registry as the leader's agent, while I am that. `suspects` are the members
     whose data is in doubt; `judges`: by my own comparison, since I lead, the last of which that came to a result
@@ -655,6 +656,7 @@ class Upkeep(Struct, frozen=True):
     sync: float | None = None
     compared: tuple[Comparison, ...] = ()
     saves: bool = False
+    saving: bool = False
     saved: float | None = None
     passed: tuple[int, int] = (0, 0)
     contested: bool = False

@@ -277,6 +277,8 @@ def _outranked(view: View, side: Side) -> str:
     snapshots = [s for s in told if s.key not in hopeless]
     if not isinstance(view.o.archive, Known) and not lossless(view):
         return "I1: the snapshots are not known, and one of them may reach further"
+    if view.savers and not order and not lossless(view):
+        return "I1: a snapshot is being stored, and may reach further"
     if side.origin is Origin.SNAPSHOT:
         used = next((s for s in snapshots if s.key == side.source), None)
         if used is None:

@@ -654,6 +654,12 @@ class View:
         return Evidence.WIPED if wiped else Evidence.UNKNOWN
 
     @cached_property
+    def savers(self) -> list[str]:
+        """Who is taking a snapshot, sorted. What it has read from etcd may outlast every disk."""
+        mine = [self.o.me] if self.o.upkeep.saving else []
+        return sorted([*mine, *(name for name, report in self.reports.items() if report.saving)])
+
+    @cached_property
     def to_come(self) -> frozenset[Id]:
         """The incarnations of founders whose etcd may have yet to be started: only they vote before that. An empty disk
         that once was another voter's was set back."""

@@ -416,7 +416,7 @@ class StageArchive(Archive):
 
     async def fetch(self, snapshot: Snapshot, into: Path, progress: Callable[[float], None]) -> None:
         """As `Archive.fetch`."""
-        await asyncio.sleep(self._machine.stage.rng.uniform(0.5, 8.0))
+        await asyncio.sleep(self._machine.stage.rng.uniform(0.2, 2.8) ** 2)  # mostly a small one
         self._machine.alive()
         if self._machine.keyless:
             raise Unavailable("this snapshot is encrypted with a key that this node does not have")

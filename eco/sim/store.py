@@ -40,6 +40,8 @@ class Objects:
     shaky: float = 0.0
     mute: bool = False
     delay: tuple[float, float] = (0.002, 0.03)
+    upload: float = 0.0
+    """Seconds that an upload takes after its last part was read."""
     corrupt: set[str] = field(default_factory=set)
     spoilt: set[str] = field(default_factory=set)
     """What is, or was once downloaded as, something else than was stored."""
@@ -125,6 +127,8 @@ class StageStore:
     async def upload(self, parts: AsyncIterator[bytes], key: Callable[[], str]) -> bool:
         """As `Store.upload`."""
         gathered = [part async for part in parts]
+        if self._objects.upload:
+            await asyncio.sleep(self._objects.upload)
         return await self.create(key(), b"".join(gathered))
 
     async def download(self, key: str) -> AsyncGenerator[bytes]:

@@ -148,7 +148,11 @@ async def test_the_stamp_says_started_before_etcd_is_first_executed(site: Site) 
     with pytest.raises(Unavailable, match="no such program"):
         await act(a, s.Start("start", charter=charter))
 
-    assert site.effects == ["start.stamp.write", "start.stamp.rename", "start.stamp.sync", "child.start"]
+    made, stamped = (
+        ["start.member.make", "start.member.sync"],
+        ["start.stamp.write", "start.stamp.rename", "start.stamp.sync"],
+    )
+    assert site.effects == [*made, *stamped, "child.start"]
     assert stamp(a).started
     assert (stamp(a).generation, stamp(a).token, stamp(a).cluster_id) == (1, charter.token, charter.cluster_id)
     assert (stamp(a).registry_id, stamp(a).volume) == ((await registry(a)).registry_id, a.volume)

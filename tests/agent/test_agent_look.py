@@ -440,6 +440,16 @@ async def test_a_listing_of_the_snapshots_stands_for_some_seconds(site: Site) ->
     assert a.archive.looks == 2
 
 
+async def test_a_listing_ends_when_a_peer_is_back_that_may_have_left_a_last_snapshot(site: Site) -> None:
+    a, b = site.add("ab")
+    assert (await a.look()).archive == Known(ArchiveView())
+
+    site.snapshots.append(SNAPSHOT)
+    await show(b)
+
+    assert (await a.look()).archive == Known(ArchiveView((SNAPSHOT,)))
+
+
 async def test_an_archive_that_cannot_be_read_is_unknown_in_its_own_words(site: Site) -> None:
     (a,) = site.add("a")
     a.archive.fault = Refused("access denied")

@@ -10,6 +10,27 @@ UPKEEP = "tests/sim/test_upkeep_on_stage.py::test_"
 BIRTHS = "tests/sim/test_traces_of_births.py::test_"
 
 FOUND = (
+    mutant(
+        "found: a recovery overtakes the snapshot that is being stored",
+        "eco/core/view.py",
+        "return sorted([*mine, *(name for name, report in self.reports.items() if report.saving)])",
+        "return []",
+        "tests/sim/test_late_snapshots.py::test_a_recovery_awaits_the_snapshot_that_is_on_its_way",
+    ),
+    mutant(
+        "found: the snapshots were listed before the last one was stored",
+        "eco/agent/look.py",
+        "writers = (self.world.care.facts.saving, {(r.incarnation, r.holding, r.saving) for r in reports})",
+        "writers = None",
+        "tests/agent/test_agent_look.py::test_a_listing_ends_when_a_peer_is_back_that_may_have_left_a_last_snapshot",
+    ),
+    mutant(
+        "found: what shows that a founder had no log goes aside before it is noted",
+        "eco/agent/act.py",
+        'self.world.data.stamp("aside.stillborn", old)',
+        "pass",
+        f"{BIRTHS}a_founder_that_is_killed_while_it_begins_anew_still_knows_that_it_had_no_log[aside.stamp]",
+    ),
     Mutant(
         "found: a generation without a sign of life has never served",
         (

@@ -144,3 +144,21 @@ def test_a_birth_that_a_wrong_flag_spoiled_needs_no_word_but_the_right_flag(name
         await stage.until(healthy(names), BORN, "born")
 
     played(stage, story)
+
+
+@pytest.mark.parametrize("label", ["aside.stillborn", "aside.stamp"])
+def test_a_founder_that_is_killed_while_it_begins_anew_still_knows_that_it_had_no_log(label: str) -> None:
+    stage = Stage(SEED, "a")
+    machine = stage.machines["a"]
+
+    def ambush(effect: str) -> None:
+        if effect == label:
+            machine.ambush = None
+            machine.configure(RIGHT)
+
+    async def story() -> None:
+        machine.flags, machine.ambush = WRONG, ambush
+        stage.start()
+        await stage.until(healthy("a"), BORN, "born")
+
+    played(stage, story)
