@@ -229,12 +229,13 @@ def leaderless(view: View, memory: Memory) -> float:
 
 def electing(view: View, memory: Memory, policy: Policy) -> bool:
     """Whether a leader may yet turn up. None can where every node tells that it is empty, each voter on the very volume
-    that held its data (decision 0046)."""
+    that held its data (decision 0046). A manifest that meant nothing is given that time all the same."""
     voters = [v for voters in view.voter_sets for v in voters]
     wiped = all(view.evidence(v) is Evidence.WIPED and not _unproven(view, v) for v in voters)
     held = {view.holding, *(report.holding for report in view.reports.values())}
     extinct = voters != [] and wiped and held == {Holding.EMPTY} and not strangers(view)
-    return not extinct and leaderless(view, memory) < policy.leaderless
+    legible = isinstance(view.o.archive, Known) and not view.o.archive.value.condemned
+    return not (extinct and legible) and leaderless(view, memory) < policy.leaderless
 
 
 def missed(view: View, memory: Memory) -> float:
