@@ -19,7 +19,7 @@ from eco.core.view import LOST
 
 if TYPE_CHECKING:
     from eco.core.decision import Memory
-    from eco.core.model import Report, Voter
+    from eco.core.model import Id, Report, Voter
     from eco.core.policy import Policy
     from eco.core.view import View
 
@@ -54,13 +54,12 @@ def outvoted(view: View, memory: Memory, policy: Policy) -> str:
 def _may_start(view: View, voters: tuple[Voter, ...], *, early: bool) -> bool:
     """Whether I lack nothing, or nobody who does was set back; or I am one of the fewer of these voters that lack
     something and may run: who runs already, then who comes first by name; not who is paused, or is not heard of soon.
-    Nor who was set back, as long as the others may be a majority: what it has forgotten may lie on one of them alone.
+    Nor who was set back, and is not needed.
     """
     reach, committed, peers = view.logs, view.committed, _peers(view)
     runs = {r.member_id for r in peers if r.holding is Holding.RUNNING}
     paused = {r.member_id for r in peers if r.paused and r.holding is not Holding.RUNNING}
-    others = [v for v in voters if v.member_id not in view.reverted and view.evidence(v) not in LOST]
-    back = view.reverted if len(others) >= majority(len(voters)) else frozenset()
+    back = _spare(view, voters, runs, paused)
     if view.my_id in back:
         return False
     heard = [v for v in voters if (v.member_id in reach or early) and view.evidence(v) not in LOST]
@@ -70,6 +69,17 @@ def _may_start(view: View, voters: tuple[Voter, ...], *, early: bool) -> bool:
     if known and not most and not view.reverted.intersection(v.member_id for v in lacking):
         return True
     return _is_early(view, voters, lacking)
+
+
+def _spare(view: View, voters: tuple[Voter, ...], runs: set[Id], paused: set[Id]) -> frozenset[Id]:
+    """Those that were set back, but for as many as the others need for a majority. What they have forgotten may lie on
+    one of the others alone, and an etcd that runs does not tell where its log ends: so each of those has to vote."""
+    left = [v for v in voters if view.evidence(v) not in LOST]
+    others = [v for v in left if v.member_id not in view.reverted]
+    able = [v for v in left if v.member_id in view.reverted - paused]
+    in_turn = sorted(able, key=lambda v: (v.member_id not in runs, v.name))
+    needed = in_turn[: max(majority(len(voters)) - len(others), 0)]
+    return view.reverted - {v.member_id for v in needed} if others else frozenset()
 
 
 def _is_early(view: View, voters: tuple[Voter, ...], lacking: list[Voter]) -> bool:

@@ -11,6 +11,13 @@ BIRTHS = "tests/sim/test_traces_of_births.py::test_"
 
 FOUND = (
     mutant(
+        "found: more images start than the intact disks need",
+        "eco/core/forgetting.py",
+        "needed = in_turn[: max(majority(len(voters)) - len(others), 0)]",
+        "needed = in_turn if len(others) < majority(len(voters)) else []",
+        "tests/sim/test_drawn_images.py::test_old_images_do_not_elect_who_lacks_the_last_write",
+    ),
+    mutant(
         "found: a recovery overtakes the snapshot that is being stored",
         "eco/core/view.py",
         "return sorted([*mine, *(name for name, report in self.reports.items() if report.saving)])",

@@ -522,7 +522,7 @@ TRACES = (
     mutant(
         "set back: an image starts like who was merely off",
         "eco/core/forgetting.py",
-        "back = view.reverted if len(others) >= majority(len(voters)) else frozenset()",
+        "back = _spare(view, voters, runs, paused)",
         "back = frozenset()",
         f"{REACHED}an_image_and_who_lacks_the_last_write_elect_nobody",
     ),

@@ -46,7 +46,8 @@ def test_images_do_not_outvote_who_was_never_off(images_are: str) -> None:
     told("abc", story)
 
 
-def test_old_images_do_not_elect_who_lacks_the_last_write() -> None:
+@pytest.mark.parametrize("later", [30, 31, 32, 33])
+def test_old_images_do_not_elect_who_lacks_the_last_write(later: int) -> None:
     """c and d were never off, and one of them alone has what was acknowledged last; a and b are two of the three votes
     that a leader needs."""
 
@@ -61,7 +62,7 @@ def test_old_images_do_not_elect_who_lacks_the_last_write() -> None:
         off(stage, "ab")
         put_back(stage, before, "ab")
         on(stage, "b")
-        await stage.for_seconds(30)
+        await stage.for_seconds(later)
         on(stage, "a")
         await stage.until(healthy("abcd"), WELL, "well")
 
