@@ -726,6 +726,8 @@ class Report(Struct, frozen=True):
     """The incarnations that never were and never will be, as in its stamp."""
     unable: str = ""
     """Why it cannot make the best data ready itself (the store denies it, the disk is full); others may."""
+    condemned: tuple[str, ...] = ()
+    """The snapshots that it has found to be of no use, and that rank above its best: who has not, tries them itself."""
     aside: tuple[DataSet, ...] = ()
     """What it has set aside for good; nothing is in the middle of a swap."""
     rosters: tuple[Roster, ...] = ()

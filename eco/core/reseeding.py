@@ -204,11 +204,13 @@ def revival(view: View, memory: Memory, policy: Policy) -> Step | None:
 
 def _turn(view: View, source: DataSet | Snapshot) -> str:
     """The holder of a data set; for a snapshot the first by name of those that can, and last those whose disk may not
-    be mounted yet. Whose own disk is awaited founds nothing in its place."""
+    be mounted yet. Whose own disk is awaited founds nothing in its place, and who calls this snapshot corrupt has gone
+    on to other data."""
     if isinstance(source, DataSet):
         return source.holder
     listed_ = {i.name for i in view.group.instances if i.presence is Presence.PRESENT} if view.group else set()
     listed_ -= {v.name for voters in view.voter_sets for v in voters if view.evidence(v) is Evidence.UNKNOWN}
+    listed_ -= {name for name, report in view.reports.items() if source.key in report.condemned}
     able = [
         (r.holding is Holding.LATE, n)
         for n, r in view.reports.items()

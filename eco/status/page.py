@@ -283,6 +283,7 @@ def _report(o: Observation, d: Decision, holding: Holding, *, volume: str, waiti
         forfeited=side is not None and side.forfeited,
         discarded=stamp.discarded if stamp else (),
         unable=work.failed or _blind(o),
+        condemned=_condemned(o),
         aside=offer.aside if offer else (),
         rosters=stamp.rosters if stamp else (),
         outdated=d.memory.outdated,
@@ -304,6 +305,15 @@ def _blind(o: Observation) -> str:
     """Why I could not tell a snapshot to begin from, "" when I could: another node does it then."""
     sights = (o.group, o.archive)
     return next((s.because for s in sights if isinstance(s, Unknown) and s is not NOT_ASKED), "")
+
+
+def _condemned(o: Observation) -> tuple[str, ...]:
+    """The snapshots that I would pass over in a recovery."""
+    if not isinstance(o.archive, Known):
+        return ()
+    archive = o.archive.value
+    hopeless = {snapshot.key for snapshot in archive.snapshots if snapshot.key in o.work.hopeless}
+    return tuple(sorted({*archive.above(archive.condemned), *hopeless}))
 
 
 def _first(*ids: Id) -> Id:

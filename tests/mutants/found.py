@@ -11,6 +11,13 @@ BIRTHS = "tests/sim/test_traces_of_births.py::test_"
 
 FOUND = (
     mutant(
+        "found: who has found a snapshot corrupt is awaited to restore it",
+        "eco/core/reseeding.py",
+        "if source.key in report.condemned}",
+        "if False}",
+        "tests/sim/test_newest_snapshots.py::test_a_survivor_founds_once_the_snapshot_that_is_ahead_of_it_is_found_corrupt",
+    ),
+    mutant(
         "found: more images start than the intact disks need",
         "eco/core/forgetting.py",
         "needed = in_turn[: max(majority(len(voters)) - len(others), 0)]",
@@ -22,7 +29,7 @@ FOUND = (
         "eco/core/view.py",
         "return sorted([*mine, *(name for name, report in self.reports.items() if report.saving)])",
         "return []",
-        "tests/sim/test_late_snapshots.py::test_a_recovery_awaits_the_snapshot_that_is_on_its_way",
+        "tests/sim/test_newest_snapshots.py::test_a_recovery_awaits_the_snapshot_that_is_on_its_way",
     ),
     mutant(
         "found: the snapshots were listed before the last one was stored",

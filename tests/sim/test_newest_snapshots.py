@@ -1,11 +1,11 @@
-"""A snapshot that reaches the store while the disks are lost is the one to recover from."""
+"""The newest snapshot in a recovery: it is still on its way, or goes further than a survivor and is corrupt."""
 
 from __future__ import annotations
 
 import pytest
 
 from eco.sim.stage import Stage, healthy
-from tests.sim.stories import BORN, WELL, played
+from tests.sim.stories import BORN, WELL, played, told, wipe
 
 
 def saves(stage: Stage) -> bool:
@@ -33,3 +33,23 @@ def test_a_recovery_awaits_the_snapshot_that_is_on_its_way(names: str, seed: int
         assert stage.judge.charters[2].source not in before
 
     played(stage, story, loses=True)
+
+
+@pytest.mark.parametrize("survivor", "abc")
+def test_a_survivor_founds_once_the_snapshot_that_is_ahead_of_it_is_found_corrupt(survivor: str) -> None:
+    """Only who has fetched it knows."""
+
+    async def story(stage: Stage) -> None:
+        await stage.for_seconds(20)
+        stage.machines[survivor].lose_power()
+        await stage.for_seconds(5)
+        before = set(stage.snapshots)
+        await stage.until(lambda stage: bool(set(stage.snapshots) - before), WELL, "backed up without it")
+        stage.rot(max(stage.snapshots))
+        for name in sorted(set("abc") - {survivor}):
+            wipe(stage.machines[name])
+        stage.machines[survivor].power_on()
+        await stage.until(healthy("abc"), WELL, "recovered")
+        assert stage.judge.charters[2].by == survivor
+
+    told("abc", story, snapshots_every=60, loses=True)
