@@ -244,7 +244,7 @@ class Survivor(Phased):
 
 class FromStore(Phased):
     """All destroyed, to the first acknowledged write, from the newest snapshot in a file store; the peer: cp, zstd -d,
-    etcdutl snapshot restore, etcd, one after the other. The fence counts: the snapshot is restored during it."""
+    etcdutl snapshot restore, etcd, one after the other. All of the outage counts."""
 
     name = "all-lost"
     row = "B7"
