@@ -124,7 +124,9 @@ def _awaited(view: View, *, patient: bool) -> str:
     able = [v for v in voters if v.member_id in view.logs and v.member_id not in view.reverted | {view.my_id}]
     if holders and (not silent or sum(view.evidence(v) not in LOST for v in able) >= majority(len(voters))):
         is_paused, name = holders[0]
-        return f"{lacks}: {name} has them, and {'is paused: run `eco resume` there' if is_paused else 'leads first'}"
+        idle = sorted(r.name for r in _peers(view) if r.paused and r.holding is not Holding.RUNNING)
+        leads = f"leads first; if it lacks a vote, run `eco resume` on {listed(idle)}" if idle else "leads first"
+        return f"{lacks}: {name} has them, and {'is paused: run `eco resume` there' if is_paused else leads}"
     if not silent or not patient:
         return ""
     unheard = [name for name in silent if name not in view.reports]

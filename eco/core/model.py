@@ -727,7 +727,7 @@ class Report(Struct, frozen=True):
     unable: str = ""
     """Why it cannot make the best data ready itself (the store denies it, the disk is full); others may."""
     condemned: tuple[str, ...] = ()
-    """The snapshots that it has found to be of no use, and that rank above its best: who has not, tries them itself."""
+    """The snapshots that it has found to be of no use: who has not, tries them itself."""
     aside: tuple[DataSet, ...] = ()
     """What it has set aside for good; nothing is in the middle of a swap."""
     rosters: tuple[Roster, ...] = ()

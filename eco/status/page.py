@@ -49,6 +49,9 @@ if TYPE_CHECKING:
 SERVED_LATELY = 5.0
 """Seconds for which a linearizable read through this node speaks for it."""
 
+CONDEMNED = 100
+"""Snapshots that a report names as being of no use, at most: peers read it several times a second."""
+
 
 class MemberRow(Struct, frozen=True):
     """A member of etcd's list, and how it does. Numbers are None where it does not answer."""
@@ -283,7 +286,7 @@ def _report(o: Observation, d: Decision, holding: Holding, *, volume: str, waiti
         forfeited=side is not None and side.forfeited,
         discarded=stamp.discarded if stamp else (),
         unable=work.failed or _blind(o),
-        condemned=_condemned(o),
+        condemned=_condemned(o, work),
         aside=offer.aside if offer else (),
         rosters=stamp.rosters if stamp else (),
         outdated=d.memory.outdated,
@@ -307,13 +310,13 @@ def _blind(o: Observation) -> str:
     return next((s.because for s in sights if isinstance(s, Unknown) and s is not NOT_ASKED), "")
 
 
-def _condemned(o: Observation) -> tuple[str, ...]:
-    """The snapshots that I would pass over in a recovery."""
+def _condemned(o: Observation, work: Work) -> tuple[str, ...]:
+    """The last of the snapshots that I would pass over in a recovery."""
     if not isinstance(o.archive, Known):
         return ()
     archive = o.archive.value
-    hopeless = {snapshot.key for snapshot in archive.snapshots if snapshot.key in o.work.hopeless}
-    return tuple(sorted({*archive.above(archive.condemned), *hopeless}))
+    hopeless = {snapshot.key for snapshot in archive.snapshots if snapshot.key in work.hopeless}
+    return tuple(sorted({*archive.condemned, *hopeless})[-CONDEMNED:])
 
 
 def _first(*ids: Id) -> Id:

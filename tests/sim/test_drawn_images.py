@@ -175,3 +175,22 @@ def test_whose_loss_is_said_may_still_have_most() -> None:
         await stage.until(healthy("abc"), WELL, "well")
 
     told("abc", story, snapshots_every=100 * OFTEN)
+
+
+def test_images_await_an_intact_voter_that_is_paused_and_say_so() -> None:
+    async def story(stage: Stage) -> None:
+        before = await power_cycled(stage)
+        await stage.for_seconds(2 * OFTEN)
+        await stage.until(in_step("d"), WELL, "in step", every=INSTANT)
+        off(stage, "abce")
+        put_back(stage, before, "abc")
+        stage.machines["e"].volume.paused = True
+        on(stage, "abce")
+        await stage.for_seconds(LONG)
+        assert "run `eco resume` on e" in stage.scene()
+        off(stage, "e")
+        stage.machines["e"].volume.paused = False
+        on(stage, "e")
+        await stage.until(healthy("abcde"), WELL, "well")
+
+    told("abcde", story, snapshots_every=OFTEN)

@@ -13,6 +13,7 @@ from msgspec.structs import replace
 
 from eco.core.decision import Memory, Situation
 from eco.core.model import (
+    ArchiveView,
     Charter,
     Cluster,
     Data,
@@ -27,6 +28,7 @@ from eco.core.model import (
     RegistryView,
     Report,
     Running,
+    Snapshot,
     Stamp,
     Stopped,
     Verdict,
@@ -144,6 +146,15 @@ def test_who_cannot_make_it_ready_says_why() -> None:
     page = page_of(recovering(work=Work(4, "member", failed="the disk is full")))
 
     assert page.report.unable == "the disk is full"
+
+
+def test_every_snapshot_that_is_passed_over_is_named_also_below_one_that_is_still_listed() -> None:
+    archive = ArchiveView((Snapshot("snapshots/3", 30, 1),), {"snapshots/2": "its sum is wrong"})
+    work = Work(4, "snapshots/3", hopeless={"snapshots/3": "it does not open", "member": "it neither"})
+
+    report = page_of(replace(recovering(work=work), archive=Known(archive))).report
+
+    assert report.condemned == ("snapshots/2", "snapshots/3")
 
 
 def test_what_gave_nothing_is_not_offered_again() -> None:
