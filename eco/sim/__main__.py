@@ -51,18 +51,27 @@ def outcome(seed: int) -> Outcome:
         return Outcome(seed, None, traceback.format_exc())
 
 
+def count_of(text: str) -> int:
+    """A number from 1 on: a run of no seeds would pass."""
+    if int(text) < 1:
+        raise argparse.ArgumentTypeError("it has to be 1 or more")
+    return int(text)
+
+
 def main() -> int:
     """Play what the command line asks for; 1 when a seed failed."""
     parser = argparse.ArgumentParser(prog="python -m eco.sim", description=__doc__)
-    parser.add_argument("--seeds", type=int, default=200, help="how many")
+    parser.add_argument("--seeds", type=count_of, default=200, help="how many")
     parser.add_argument("--first", type=int, default=0, help="the first seed")
     parser.add_argument("--minutes", type=float, default=0.0, help="play on until so much time is over instead")
-    parser.add_argument("--processes", type=int, default=os.cpu_count())
+    parser.add_argument("--processes", type=count_of, default=os.cpu_count())
     parser.add_argument("--replay", type=int, help="play this seed alone, and show the end of what happens")
     parser.add_argument("--shrink", type=int, help="write a scenario of the faults that this failing seed needs")
     asked = parser.parse_args()
     logging.disable()
     if asked.shrink is not None:
+        if outcome(asked.shrink).played:
+            parser.error(f"seed {asked.shrink} does not fail: there is nothing to shrink")
         sys.stdout.write(_scenario(asked.shrink))
         return 0
     if asked.replay is not None:

@@ -403,6 +403,12 @@ class Judge:
 
     # ------------------------------------------------------------ the end
 
+    def unheld(self) -> set[int]:
+        """The acknowledged writes that no disk and no sound snapshot holds any more: lost, whatever is founded next."""
+        logs = [log for volume in self._stage.volumes() for _, log in self.logs("", volume)]
+        logs += [self.stored[key].log for key in self._stage.sound_snapshots()]
+        return set(self.ledger).difference(*(log.writes() for log in logs))
+
     def whole(self) -> None:
         """In the end the cluster that serves holds everything that was acknowledged and not reported lost."""
         for cluster in self._stage.clusters.values():

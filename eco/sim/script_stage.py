@@ -196,7 +196,7 @@ class _Player:
                     raise Unmet(f"not all the time: {expected.claim}\n{self.stage.scene()}")
                 await self.stage.for_seconds(MOMENT)
             return
-        await self._until(claim, expected.within or WITHIN, str(expected.claim))
+        await self._until(claim, WITHIN if expected.within is None else expected.within, str(expected.claim))
 
     async def _until(self, claim: Callable[[], bool], within: float, what: str) -> None:
         end = self.stage.loop.time() + within
@@ -218,7 +218,7 @@ class _Player:
             case Generation(number, origin):
                 return lambda: any(c.number == number and origin in (None, c.origin) for c in self._founded()[-1:])
             case Lost(any=some):
-                return lambda: (stage.judge.lost > 0) is some
+                return lambda: (stage.judge.lost > 0 or bool(stage.judge.unheld())) is some
             case _:
                 assert_never(claim)
 

@@ -340,6 +340,16 @@ async def test_decisions_are_chosen_by_node_time_and_number(eco: Eco, tmp_path: 
     assert await chosen("--last", "2") == [("b", AT), ("a", LATER)]
 
 
+async def test_what_holds_no_decision_of_the_node_is_not_called_the_same(eco: Eco, tmp_path: Path) -> None:
+    told(tmp_path / "j", LOOK)
+    (tmp_path / "other").write_text('{}\n{"a": 1}\n')
+
+    mistyped, other = await eco("explain", tmp_path / "j", "--node", "zz"), await eco("explain", tmp_path / "other")
+
+    assert (mistyped.exit_code, other.exit_code) == (1, 1)
+    assert "nothing of zz; it is of a" in mistyped.stderr
+
+
 async def test_of_the_facts_those_that_changed_are_shown(eco: Eco, tmp_path: Path) -> None:
     told(tmp_path / "j", LOOK)
     told(tmp_path / "j", replace(LOOK, now=101.0, registry=Known(RegistryView("r"))), at=LATER)

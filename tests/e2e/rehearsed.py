@@ -197,7 +197,7 @@ class Player:
         if expected.during is not None:
             throughout(claim, min(expected.during, LONG_ENOUGH), str(expected.claim))
         else:
-            within = expected.within or WITHIN
+            within = WITHIN if expected.within is None else expected.within
             eventually(
                 lambda: self._ended() and claim(),
                 within,

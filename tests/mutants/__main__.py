@@ -36,6 +36,9 @@ def _sound(mutants: Iterable[Mutant]) -> list[Job]:
 def main(words: list[str]) -> int:
     """1 when a mutant survives."""
     chosen = {m.name: m for m in MUTANTS if not words or any(word in m.name for word in words)}
+    if not chosen:
+        _say(f"no mutant has any of these in its name: {', '.join(words)}")
+        return 1
     began, caught, survived = time.monotonic(), 0, 0
     jobs = [(m.name, m.edits, m.caught_by) for m in chosen.values()]
     with multiprocessing.get_context("spawn").Pool(PROCESSES, maxtasksperchild=1) as pool:
@@ -49,7 +52,7 @@ def main(words: list[str]) -> int:
             told = because or next(iter(trial.convicted.values()))
             _say(f"{'SURVIVED' if because else 'caught':8} {trial.seconds:4.1f} s  {name}: {told[:160]}")
     _say(f"{caught} caught, {survived} survived, in {time.monotonic() - began:.0f} s")
-    return 1 if survived or not caught else 0
+    return 1 if survived else 0
 
 
 def _say(line: str) -> None:

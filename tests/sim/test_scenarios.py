@@ -40,3 +40,17 @@ def test_a_plan_of_the_chaos_plays_the_same_as_text() -> None:
 
     played = [each for each in written.events if each.what != Verb.START.value]
     assert played[: len(stage.trace.events)] == stage.trace.events
+
+
+@pytest.mark.parametrize(
+    "untrue",
+    [
+        "terminate a, b, c\nexpect nothing lost",
+        "wipe all\nexpect nothing lost",
+        "kill etcd all\nexpect healthy a, b, c within 0s",
+    ],
+)
+def test_what_is_not_so_is_not_met(untrue: str) -> None:
+    played = rehearse(read(f"machines a, b, c\nbegin healthy\nwait 20s\n{untrue}\n"))
+
+    assert (played.outcome, played.line) == (None, 5)

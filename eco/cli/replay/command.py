@@ -62,8 +62,11 @@ def replay(path: Path, choosing: Choosing, output: Output, *, facts: bool) -> No
         read = list(lines(journal))
     except OSError as fault:
         fail(f"the journal {printable(str(journal))} cannot be read: {fault.strerror}")
-    if read and all(isinstance(line, Skipped) for line in read):
+    entries = [line.entry for line in read if isinstance(line, Line)]
+    if read and not any(entry.step for entry in entries):
         fail(f"{printable(str(journal))} is no journal: name a node's journal.jsonl, or its data directory")
+    if choosing.node and choosing.node not in (nodes := sorted({entry.me for entry in entries})):
+        fail(printable(f"this journal has nothing of {choosing.node}; it is of {', '.join(nodes) or 'nobody yet'}"))
     shown = Shown(choosing, facts=facts, out=None if output is Output.JSON else console())
     wanted = [each.place for each in read if isinstance(each, Line) and choosing.wants(each)]
     chosen = set(wanted[-choosing.last :] if choosing.last else wanted)
