@@ -348,6 +348,8 @@ TRACES = (
                 "if report.holding not in {Holding.EMPTY, Holding.LATE}:",
             ),
             Edit(VETTING, "if any(view.evidence(v) not in LOST for v in voters):", "if False:"),
+            Edit(SEEDING, "quorate = len(begun) >= majority(len(charter.founders))", "quorate = False"),
+            Edit(VETTING, "if voters and begun >= majority(len(voters)) and not accepted:", "if False:"),
             Edit(
                 PROOF,
                 "if any(report.holding is not Holding.EMPTY or report.side not in ready for report in peers):",
