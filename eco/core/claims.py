@@ -14,7 +14,7 @@ from eco.core.model import Holding, Medium
 from eco.core.quorum import majority
 from eco.core.seeding import listed, unwatched_word
 from eco.core.sight import Known, Unknown
-from eco.core.survivors import best, generation_told, is_witness, lossless, ordered, passing, strangers
+from eco.core.survivors import archive_of, best, generation_told, is_witness, lossless, ordered, passing, strangers
 from eco.core.view import Evidence, View
 
 if TYPE_CHECKING:
@@ -230,12 +230,15 @@ def leaderless(view: View, memory: Memory) -> float:
 def electing(view: View, memory: Memory, policy: Policy) -> bool:
     """Whether a leader may yet turn up. None can where every node tells that it is empty, each voter on the very volume
     that held its data (decision 0046). A manifest that meant nothing is given that time all the same."""
+    if leaderless(view, memory) >= policy.leaderless:
+        return False
     voters = [v for voters in view.voter_sets for v in voters]
     wiped = all(view.evidence(v) is Evidence.WIPED and not _unproven(view, v) for v in voters)
     held = {view.holding, *(report.holding for report in view.reports.values())}
     extinct = voters != [] and wiped and held == {Holding.EMPTY} and not strangers(view)
-    legible = isinstance(view.o.archive, Known) and not view.o.archive.value.condemned
-    return not (extinct and legible) and leaderless(view, memory) < policy.leaderless
+    archive = archive_of(view)
+    legible = archive is not None and not archive.condemned
+    return not (extinct and legible)
 
 
 def missed(view: View, memory: Memory) -> float:

@@ -58,7 +58,7 @@ def _may_start(view: View, voters: tuple[Voter, ...], *, early: bool) -> bool:
     """
     reach, committed, peers = view.logs, view.committed, _peers(view)
     runs = {r.member_id for r in peers if r.holding is Holding.RUNNING}
-    paused = {r.member_id for r in peers if r.paused and r.holding is not Holding.RUNNING}
+    paused = {r.member_id for r in _paused(view)}
     back = _spare(view, voters, runs, paused)
     if view.my_id in back:
         return False
@@ -106,7 +106,7 @@ def _behind(view: View, voters: tuple[Voter, ...]) -> str:
     here = [v for v in voters if v.member_id in view.logs and view.evidence(v) not in LOST]
     reach = {v.name: view.logs[v.member_id] for v in here}
     most = max(reach, key=lambda name: (reach[name], name), default="")
-    paused = {r.name for r in _peers(view) if r.paused and r.holding is not Holding.RUNNING}
+    paused = {r.name for r in _paused(view)}
     lacking = [v for v in here if reach[v.name] < reach[most] and v.name not in paused]
     if _is_early(view, voters, lacking):
         return ""
@@ -124,7 +124,7 @@ def _awaited(view: View, *, patient: bool) -> str:
     able = [v for v in voters if v.member_id in view.logs and v.member_id not in view.reverted | {view.my_id}]
     if holders and (not silent or sum(view.evidence(v) not in LOST for v in able) >= majority(len(voters))):
         is_paused, name = holders[0]
-        idle = sorted(r.name for r in _peers(view) if r.paused and r.holding is not Holding.RUNNING)
+        idle = sorted(r.name for r in _paused(view))
         leads = f"leads first; if it lacks a vote, run `eco resume` on {listed(idle)}" if idle else "leads first"
         return f"{lacks}: {name} has them, and {'is paused: run `eco resume` there' if is_paused else leads}"
     if not silent or not patient:
@@ -160,3 +160,8 @@ def _peers(view: View) -> list[Report]:
     """Those that tell how far their logs of my generation go."""
     ours = (view.disk.cluster_id if view.disk is not None else "", view.generation)
     return [r for r in view.reports.values() if (r.cluster_id, r.generation) == ours and r.last_index]
+
+
+def _paused(view: View) -> list[Report]:
+    """Those of them whose etcd is off, and stays so until a person says otherwise."""
+    return [r for r in _peers(view) if r.paused and r.holding is not Holding.RUNNING]

@@ -9,6 +9,12 @@ UNLISTED = "tests/sim/test_unlisted_voters.py::test_"
 UPKEEP = "tests/sim/test_upkeep_on_stage.py::test_"
 BIRTHS = "tests/sim/test_traces_of_births.py::test_"
 
+NEVER_SERVED = (
+    Edit("eco/core/seeding.py", "quorate = len(begun) >= majority(len(charter.founders))", "quorate = False"),
+    Edit("eco/core/vetting.py", "if voters and begun >= majority(len(voters)) and not accepted:", "if False:"),
+)
+"""Choice and vetting both take a generation without a sign of life for one that died at once."""
+
 FOUND = (
     mutant(
         "found: who has found a snapshot corrupt is awaited to restore it",
@@ -47,10 +53,7 @@ FOUND = (
     ),
     Mutant(
         "found: a generation without a sign of life has never served",
-        (
-            Edit("eco/core/seeding.py", "quorate = len(begun) >= majority(len(charter.founders))", "quorate = False"),
-            Edit("eco/core/vetting.py", "if voters and begun >= majority(len(voters)) and not accepted:", "if False:"),
-        ),
+        NEVER_SERVED,
         (f"{BIRTHS}a_cluster_that_served_unseen_by_the_store_is_not_born_again",),
     ),
     mutant(

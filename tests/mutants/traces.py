@@ -6,6 +6,7 @@ played is what would become of the data if none of them held.
 
 from __future__ import annotations
 
+from tests.mutants.found import NEVER_SERVED
 from tests.mutants.mutant import Edit, Mutant, mutant
 
 VETTING, PROOF, VIEW = "eco/core/vetting.py", "eco/core/proof.py", "eco/core/view.py"
@@ -348,8 +349,7 @@ TRACES = (
                 "if report.holding not in {Holding.EMPTY, Holding.LATE}:",
             ),
             Edit(VETTING, "if any(view.evidence(v) not in LOST for v in voters):", "if False:"),
-            Edit(SEEDING, "quorate = len(begun) >= majority(len(charter.founders))", "quorate = False"),
-            Edit(VETTING, "if voters and begun >= majority(len(voters)) and not accepted:", "if False:"),
+            *NEVER_SERVED,
             Edit(
                 PROOF,
                 "if any(report.holding is not Holding.EMPTY or report.side not in ready for report in peers):",
