@@ -294,7 +294,7 @@ class Actor(Struct, frozen=True):
         if member not in {m.id for m in members}:
             raise Refused(f"etcd's answer does not list {member}, the member it added")
         theirs = seen.known(o.theirs, "serving cluster")
-        join = Join(step.generation, step.token, theirs.mine.cluster_id, member, _pairs(members, member, o.me))
+        join = Join(step.generation, step.token, theirs.mine.cluster_id, member, _pairs(members, member, o.me), o.me)
         self.world.data.stamp("join.stamp", replace(seen.disk(o).stamp, join=join))
         return f"accepted as learner {member}"
 

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING
 from msgspec import Struct
 
 from eco.core.adrift import next_to_go
-from eco.core.agreement import odd_one
+from eco.core.agreement import doubted, odd_one
 from eco.core.model import (
     Data,
     Disk,
@@ -230,7 +230,7 @@ def alarms(view: View, memory: Memory, policy: Policy) -> list[str]:
 
 def successor(view: View) -> Member | None:
     """The voter to hand leadership to: it answers, follows me, its agent lives and it stays. One that is paused
-    is the last choice: its agent would look after nobody."""
+    is a late choice, as its agent would look after nobody; so is one whose data is in doubt, which would hand it on."""
     mine = view.mine
     if mine is None:
         return None
@@ -239,10 +239,9 @@ def successor(view: View) -> Member | None:
         for m in view.voters
         if m.id != mine.mine.member_id and m.id in view.healthy and m.id != mine.mine.leader and _stays(view, m)
     ]
-    manned = [m for m in fit if view.name_of(m) in view.reports]
-    return next(
-        iter(sorted(manned, key=lambda m: (view.reports[view.name_of(m)].paused, -_index(view, m))) or fit), None
-    )
+    manned, doubts = [m for m in fit if view.name_of(m) in view.reports], doubted(view)
+    manned.sort(key=lambda m: (m.id in doubts, view.reports[view.name_of(m)].paused, -_index(view, m)))
+    return next(iter(manned or fit), None)
 
 
 def _stays(view: View, member: Member) -> bool:

@@ -353,6 +353,8 @@ class Join(Struct, frozen=True):
     member_id: Id
     initial_cluster: tuple[tuple[str, str], ...]
     """(name, peer URL) pairs, as `--initial-cluster` wants them."""
+    name: str = ""
+    """The node that was let in. The disk may come to another."""
 
 
 class Pledge(Struct, frozen=True):
@@ -766,6 +768,8 @@ class Report(Struct, frozen=True):
     """It knows that by its own comparison, since it leads."""
     quota: int = 0
     """Bytes that its database may have before etcd refuses writes; each node's own disk may decide that."""
+    known_at: tuple[str, ...] = ()
+    """The peer URLs of its member, by its own etcd or data."""
 
 
 # ---------------------------------------------------------------- the whole

@@ -118,7 +118,7 @@ def chartered(view: View, _memory: Memory, _policy: Policy) -> str:
         return ""
     if isinstance(view.o.process, Running) or charter.number < view.newest:
         return ""
-    if disk.stamp.incarnation not in {v.incarnation for v in charter.founders} or unborn(view):
+    if (view.o.me, disk.stamp.incarnation) not in {(v.name, v.incarnation) for v in charter.founders} or unborn(view):
         return ""
     dropped = view.theirs is not None and not any(
         m.id == v.member_id for v in charter.founders if v.incarnation == disk.stamp.incarnation for m in view.voters

@@ -18,6 +18,7 @@ from typing import TYPE_CHECKING, TypeAlias
 
 from msgspec import Struct
 
+from eco.core.agreement import doubted
 from eco.core.model import Intent, Running
 from eco.core.quorum import has_quorum
 from eco.core.steps import MoveLeader, Step
@@ -176,10 +177,10 @@ def hand_over(view: View, memory: Memory, policy: Policy) -> Step | None:
 
 def _others(view: View) -> dict[Id, float]:
     """What the other voters' disks take, of those that could lead."""
-    found = {}
+    found, fit = {}, view.healthy - doubted(view) - {view.my_id}
     for member in view.voters:
         report = view.reports.get(view.name_of(member))
         away = report is None or report.paused or report.stopping or report.leaving or report.renewing
-        if member.id != view.my_id and member.id in view.healthy and not away and report and report.sync is not None:
+        if member.id in fit and not away and report and report.sync is not None:
             found[member.id] = report.sync
     return found

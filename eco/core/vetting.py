@@ -159,7 +159,8 @@ def _start(step: Start, view: View) -> str:
     if step.charter is not None or step.join is not None:
         if disk.data is not Data.ABSENT or stamp.started:
             return "I1: a first start needs a data set that was never started"
-        named = step.charter is None or stamp.incarnation in {v.incarnation for v in step.charter.founders}
+        me = (view.o.me, stamp.incarnation)
+        named = step.charter is None or me in {(v.name, v.incarnation) for v in step.charter.founders}
         newest = step.charter is None or view.charter == step.charter
         joined = step.join is None or stamp.join == step.join
         if not (named and newest and joined):

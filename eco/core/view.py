@@ -89,8 +89,11 @@ class View:
 
     @cached_property
     def disk(self) -> Disk | None:
-        """My data directory. What its stamp has of another registry counts for nothing once I `move` to this one."""
+        """My data directory. What its stamp has of another registry counts for nothing once I `move` to this one. Nor
+        does the join of another node: etcd knows a newcomer by its address, and would take mine for my own member."""
         disk = self.o.disk.value if isinstance(self.o.disk, Known) else None
+        if disk is not None and disk.stamp.join is not None and disk.stamp.join.name not in ("", self.o.me):
+            disk = replace(disk, stamp=replace(disk.stamp, join=None))
         if disk is None or self.registry is None or not self._moves(disk):
             return disk
         registry_id = self.registry.registry_id
@@ -923,6 +926,13 @@ class View:
         if self.guest:
             return ""
         return (self.disk.stamp.member_id or self.disk.member_id) if self.disk else ""
+
+    @property
+    def known_at(self) -> tuple[str, ...]:
+        """The peer URLs of my member, as etcd lists them, or last applied them on my disk; none where unknown."""
+        if self.my_member is not None:
+            return self.my_member.peer_urls
+        return self.disk.peer_urls.get(self.my_id, ()) if self.disk is not None else ()
 
     @cached_property
     def guest(self) -> str:

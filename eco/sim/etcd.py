@@ -202,9 +202,10 @@ class Cluster:
         other = self.up(member)
         if other is None or other is process:
             return other is not None
-        return self.hear(process.machine, other.machine) and (self._at_home(other) or self._at_home(process))
+        return self.hear(process.machine, other.machine) and (self.at_home(other) or self.at_home(process))
 
-    def _at_home(self, process: Process) -> bool:
+    def at_home(self, process: Process) -> bool:
+        """Whether it listens where the list of members says."""
         member = self.members.get(process.files.member)
         return member is not None and process.peer_url in member.peer_urls
 

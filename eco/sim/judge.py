@@ -152,7 +152,11 @@ class Judge:
             return
         began = max(self._stage.healed, cluster.led_since, machine.disturbed)
         steady = self._stage.loop.time() - began > STEADY
-        if steady:
+        # Where no read comes back in time, a quorum of members that have moved cannot be told from none.
+        unseen = (
+            step == "Freeze" and self._stage.network.slow and not all(map(cluster.at_home, cluster.running.values()))
+        )
+        if steady and not unseen:
             self.violated(f"I9: {machine.name} stops an etcd that takes part in a quorum, to {step}")
 
     def _renewed(self, machine: Machine, cluster: Cluster) -> None:
@@ -188,9 +192,10 @@ class Judge:
     # ------------------------------------------------------------ I5: changes of members
 
     def promotes(self, machine: Machine, cluster: Cluster, member: str) -> None:
-        """A learner is to become a voter."""
+        """A learner is to become a voter. A machine that has vanished, and nobody says so, is merely silent."""
         self._recorded(machine, cluster, {*cluster.voters(), member})
-        lost = [i for i in cluster.voters() if not self._on_disk(cluster, i)]
+        told = {"", *self._stage.machines, *self._stage.provider.gone}
+        lost = [i for i in cluster.voters() if not self._on_disk(cluster, i) and cluster.members[i].name in told]
         if lost and not self.obeying:
             steady = all(self._steady(m) for m in self._stage.machines.values())
             if steady and self._stage.loop.time() - self._stage.struck > STEADY:

@@ -301,6 +301,7 @@ def _report(o: Observation, d: Decision, holding: Holding, *, volume: str, waiti
         suspects=o.upkeep.suspects,
         judges=o.upkeep.judges,
         quota=view.quota,
+        known_at=view.known_at,
     )
 
 

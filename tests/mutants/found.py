@@ -7,6 +7,9 @@ from tests.mutants.mutant import Edit, Mutant, mutant
 STAGE, RECOVERIES = "tests/sim/test_stage.py::test_", "tests/sim/test_traces_of_recoveries.py::test_"
 UNLISTED = "tests/sim/test_unlisted_voters.py::test_"
 UPKEEP = "tests/sim/test_upkeep_on_stage.py::test_"
+EXCHANGED = "tests/sim/test_exchanged_disks.py::test_"
+ODD = "tests/sim/test_data_that_differs.py::test_leadership_is_not_handed_to_the_odd_one"
+ORDINARY = "tests/sim/test_ordinary_life.py::test_"
 BIRTHS = "tests/sim/test_traces_of_births.py::test_"
 
 NEVER_SERVED = (
@@ -16,6 +19,60 @@ NEVER_SERVED = (
 """Choice and vetting both take a generation without a sign of life for one that died at once."""
 
 FOUND = (
+    mutant(
+        "found: the judge expects agents to know of a machine that has vanished",
+        "eco/sim/judge.py",
+        " and cluster.members[i].name in told]",
+        "]",
+        f"{ORDINARY}a_learner_is_promoted_while_a_voter_has_vanished_and_nobody_says_so",
+    ),
+    mutant(
+        "found: the judge expects agents to see a quorum that answers too late",
+        "eco/sim/judge.py",
+        "if steady and not unseen:",
+        "if steady:",
+        f"{ORDINARY}members_that_have_moved_and_confirm_no_read_in_time_recover_without_loss",
+    ),
+    mutant(
+        "found: the join of another node is started",
+        "eco/core/view.py",
+        'disk.stamp.join.name not in ("", self.o.me)',
+        "False",
+        f"{EXCHANGED}a_voter_does_not_start_on_the_join_of_another",
+    ),
+    Mutant(
+        "found: a founder starts on the empty disk of another",
+        (
+            Edit(
+                "eco/core/situation.py",
+                "(view.o.me, disk.stamp.incarnation) not in {(v.name, v.incarnation) for v in charter.founders}",
+                "disk.stamp.incarnation not in {v.incarnation for v in charter.founders}",
+            ),
+            Edit("eco/core/vetting.py", "named = step.charter is None or me in", "named = True or me in"),
+        ),
+        (f"{EXCHANGED}a_founder_does_not_start_on_the_empty_disk_of_another",),
+    ),
+    mutant(
+        "found: who stops hands leadership to the odd one",
+        "eco/core/membership.py",
+        "(m.id in doubts, ",
+        "(",
+        f"{ODD}[a stop]",
+    ),
+    mutant(
+        "found: who has a slow disk hands leadership to the odd one",
+        "eco/core/upkeep.py",
+        "view.healthy - doubted(view)",
+        "view.healthy",
+        f"{ODD}[a slow disk]",
+    ),
+    mutant(
+        "found: each goes by its own data in who has moved",
+        "eco/core/survivors.py",
+        "report.known_at if report is not None else ()",
+        "view.disk.peer_urls.get(voter.member_id, ()) if view.disk else ()",
+        f"{RECOVERIES}who_has_missed_that_another_is_at_home_again_does_not_stay_frozen_for_it",
+    ),
     mutant(
         "found: who has found a snapshot corrupt is awaited to restore it",
         "eco/core/reseeding.py",

@@ -4,11 +4,15 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+import pytest
+
 from eco.sim.agent import MAINTENANCE
 from eco.sim.stage import healthy
-from tests.sim.stories import LONG, WELL, followers, leader, serving, told, wipe
+from tests.sim.stories import INSTANT, LONG, WELL, followers, leader, serving, told, wipe
 
 if TYPE_CHECKING:
+    from collections.abc import Callable
+
     from eco.sim.machine import Machine
     from eco.sim.stage import Stage
 
@@ -25,6 +29,10 @@ def alter(machine: Machine) -> str:
 def undecided(stage: Stage) -> bool:
     agent = leader(stage).agent
     return agent is not None and agent.page is not None and "a person has to choose" in "".join(agent.page.alarms)
+
+
+def doubts(machine: Machine, member: str) -> Callable[[Stage], bool]:
+    return lambda _: machine.agent is not None and member in machine.agent.world.care.facts.suspects
 
 
 def test_the_odd_one_is_replaced_and_a_sound_one_takes_a_snapshot_at_once() -> None:
@@ -78,3 +86,26 @@ def test_a_doubt_ends_for_all_when_the_members_agree_again() -> None:
         assert not undecided(stage)
 
     told("ab", story, snapshots_every=OFTEN)
+
+
+@pytest.mark.parametrize("why", ["a stop", "a slow disk"])
+def test_leadership_is_not_handed_to_the_odd_one(why: str) -> None:
+    """It would hand it back at once, and nobody would lead for long enough to remove it."""
+
+    async def story(stage: Stage) -> None:
+        odd, first = followers(stage)[0], leader(stage)
+        member, led = alter(odd), serving(stage).leader
+        await stage.until(doubts(first, member), MAINTENANCE.compare_interval + LONG, "it is found")
+        stage.store.cut.add(first.name)  # no change of voters
+        for follower in followers(stage)[1:]:
+            follower.volume.sync *= 2
+
+        if why == "a slow disk":
+            first.volume.sync = 5.0
+        else:
+            first.stop_agent()
+        await stage.until(lambda _: serving(stage).leader != led, LONG, "another one leads", every=INSTANT)
+
+        assert leader(stage) is not odd
+
+    told("abc", story)

@@ -13,6 +13,7 @@ from eco.sim.stage import Stage, healthy
 from tests.sim.stories import (
     BORN,
     INSTANT,
+    LONG,
     SEED,
     WELL,
     destroy,
@@ -302,3 +303,40 @@ def test_a_deposed_leader_that_alone_survives_tells_that_its_last_entries_may_hi
         assert "another leader had replaced" in str(stage.judge.charters[2].loss)
 
     told("abc", story, loses=True)
+
+
+def test_a_learner_is_promoted_while_a_voter_has_vanished_and_nobody_says_so() -> None:
+    """Silence is no loss, and with one more that lives the quorum is no worse off."""
+
+    async def story(stage: Stage) -> None:
+        stage.provider.desired += 1
+        new, first = stage.add("d"), leader(stage)
+        stage.store.cut.add(first.name)  # the promotion waits for its roster
+        new.start_agent()
+        await stage.until(lambda _: new.process is not None and new.process.served, WELL, "it has caught up")
+        stage.take_away(followers(stage)[0].name, gone=False)
+        await stage.for_seconds(20)
+
+        stage.store.admit(first.name)
+
+        await stage.until(lambda _: len(serving(stage).voters()) == 4, 20, "it votes")
+
+    told("abc", story)
+
+
+def test_members_that_have_moved_and_confirm_no_read_in_time_recover_without_loss() -> None:
+    """Their etcds have found each other, which no agent can see."""
+
+    async def story(stage: Stage) -> None:
+        stage.network.delay = (1.1, 1.2)
+        stage.store.down = "503 Service Unavailable"  # until they have had their leader for a while
+        stage.machines["b"].move("b.moved")
+        await stage.for_seconds(30)
+        stage.store.recover()
+        await stage.for_seconds(LONG)
+
+        stage.network.hasten()
+
+        await stage.until(healthy("ab"), WELL, "both serve")
+
+    assert generations(told("ab", story)) == [1, 2]

@@ -5,8 +5,9 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 import pytest
+from msgspec.structs import replace
 
-from eco.core.model import Order, Presence
+from eco.core.model import Order, Pledge, Presence
 from eco.sim.stage import Stage, healthy
 from tests.sim.stories import (
     INSTANT,
@@ -272,6 +273,30 @@ def test_survivors_that_have_moved_recover_although_the_others_are_lost() -> Non
         await stage.until(healthy("abcde"), WELL, "recovered")
 
     assert generations(told("abcde", story)) == [1, 2]
+
+
+def test_who_has_missed_that_another_is_at_home_again_does_not_stay_frozen_for_it() -> None:
+    """b has told etcd its new address, and a froze before it had applied that: b sees no reason to freeze."""
+
+    async def story(stage: Stage) -> None:
+        a, b = stage.machines.values()
+        stage.store.cut.add("b")  # no roster tells of it
+        files = a.volume.files
+        assert files is not None
+        before = {i: member.peer_urls for i, member in serving(stage).members.items()}
+        b.move("b.moved")
+        await stage.until(lambda _: (b.peer_url,) in files.voters.values(), WELL, "it is told")
+        await stage.for_seconds(5)  # b has applied it, too
+        a.lose_power()
+        stamp = a.volume.stamp
+        assert stamp is not None
+        files.voters, a.volume.stamp = before, replace(stamp, pledge=Pledge(2))
+
+        stage.store.admit("b")
+        a.power_on()
+        await stage.until(healthy("ab"), WELL, "both serve")
+
+    assert generations(told("ab", story)) == [1]
 
 
 @pytest.mark.parametrize("word", [True, False])
