@@ -56,16 +56,20 @@ store that is slower than this does not keep an etcd from its data (docs/design.
 LISTING = 60.0
 """Seconds that the listing of the snapshots may take: every manifest is read once."""
 RECENT = 5.0
-"""Seconds for which a listing of the snapshots stands. A question that takes longer than a look goes on beside it."""
+"""Seconds for which a listing of the snapshots stands, once it is there. One that takes long goes on beside looks."""
 
 
 @dataclass(frozen=True)
 class _Listing:
-    """A question for the snapshots, when it was asked, and how those were then who could have added one."""
+    """A question for the snapshots, and how those were then who could have added one. It gives when it was answered,
+    and the answer."""
 
-    at: float
     writers: object
-    question: asyncio.Task[Sight[ArchiveView]]
+    question: asyncio.Task[tuple[float, Sight[ArchiveView]]]
+
+    def is_over(self, now: float, writers: object) -> bool:
+        """Whether it is time for another."""
+        return self.question.done() and (now - self.question.result()[0] > RECENT or self.writers != writers)
 
 
 @dataclass
@@ -192,14 +196,17 @@ class Looker:
             return NOT_ASKED
         reports = (sight.value for sight in peers.values() if isinstance(sight, Known))
         writers = (self.world.care.facts.saving, {(r.incarnation, r.holding, r.saving) for r in reports})
-        patience, now, last = 0.0, self.world.now(), self._listing
-        if last is None or (last.question.done() and (now - last.at > RECENT or last.writers != writers)):
-            question = asyncio.create_task(_sight(LISTING, restorable, self.world.archive))
-            last = self._listing = _Listing(now, writers, question)
+        patience, last = 0.0, self._listing
+        if last is None or last.is_over(self.world.now(), writers):
+            last = self._listing = _Listing(writers, asyncio.create_task(self._list()))
             patience = deadline if deadline > HASTE else 0.0
         await asyncio.wait((last.question,), timeout=patience)
         stands = last.question.done() and last.writers == writers
-        return last.question.result() if stands else Unknown("the store's snapshots are being looked at")
+        return last.question.result()[1] if stands else Unknown("the store's snapshots are being looked at")
+
+    async def _list(self) -> tuple[float, Sight[ArchiveView]]:
+        answer = await _sight(LISTING, restorable, self.world.archive)
+        return self.world.now(), answer
 
     def end(self) -> None:
         """Abandon what is being asked beside the look."""

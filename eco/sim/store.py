@@ -42,6 +42,8 @@ class Objects:
     delay: tuple[float, float] = (0.002, 0.03)
     upload: float = 0.0
     """Seconds that an upload takes after its last part was read."""
+    listing: float = 0.0
+    """Seconds that a listing of snapshots takes, after it was made."""
     corrupt: set[str] = field(default_factory=set)
     spoilt: set[str] = field(default_factory=set)
     """What is, or was once downloaded as, something else than was stored."""
@@ -117,7 +119,10 @@ class StageStore:
     async def list(self, prefix: str) -> tuple[str, ...]:
         """As `Store.list`."""
         await self._answer()
-        return tuple(sorted(key for key in self._objects.objects if key.startswith(prefix)))
+        keys = tuple(sorted(key for key in self._objects.objects if key.startswith(prefix)))
+        if self._objects.listing and "/snapshots/" in prefix:
+            await asyncio.sleep(self._objects.listing)
+        return keys
 
     async def replace(self, key: str, data: bytes) -> None:
         """As `Store.replace`."""

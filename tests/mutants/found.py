@@ -20,6 +20,13 @@ NEVER_SERVED = (
 
 FOUND = (
     mutant(
+        "found: a listing that takes long is old when it is there",
+        "eco/agent/look.py",
+        "answer = await _sight(LISTING, restorable, self.world.archive)\n        return self.world.now(), answer",
+        "return self.world.now(), await _sight(LISTING, restorable, self.world.archive)",
+        "tests/sim/test_newest_snapshots.py::test_a_store_that_is_slow_to_list_its_snapshots_is_recovered_from",
+    ),
+    mutant(
         "found: the judge expects agents to know of a machine that has vanished",
         "eco/sim/judge.py",
         " and cluster.members[i].name in told]",

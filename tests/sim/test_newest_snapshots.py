@@ -53,3 +53,15 @@ def test_a_survivor_founds_once_the_snapshot_that_is_ahead_of_it_is_found_corrup
         assert stage.judge.charters[2].by == survivor
 
     told("abc", story, snapshots_every=60, loses=True)
+
+
+@pytest.mark.parametrize("seconds", [6.0, 40.0])
+def test_a_store_that_is_slow_to_list_its_snapshots_is_recovered_from(seconds: float) -> None:
+    async def story(stage: Stage) -> None:
+        await stage.until(lambda stage: bool(stage.snapshots), WELL, "backed up")
+        stage.store.listing = seconds
+        for machine in stage.machines.values():
+            wipe(machine)
+        await stage.until(healthy("abc"), WELL, "recovered")
+
+    told("abc", story, loses=True)

@@ -67,7 +67,7 @@ def _all(files: Sequence[Path], output: Output, *, seed: int | None, update: boo
     plays = []
     for file in files:
         try:
-            text = file.read_text(encoding="utf-8")
+            text = file.read_text(encoding="utf-8-sig")
         except (OSError, UnicodeDecodeError) as fault:
             plays.append(_out_of_reach(file, "read", fault))
             continue
