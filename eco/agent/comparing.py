@@ -56,8 +56,8 @@ class Comparing:
         self._led = (self._led if self._led is not None else o.now) if view.leading else None
         if view.serving and not (view.leading and self.care.facts.judges):
             self.care.note(suspects=tuple(sorted(doubted(view))), judges=False)
-        if view.serving and not view.leading and disputed(view):
-            self._not_before = 0.0  # should I come to lead, it is for me to settle
+        if view.serving and not self._settled and disputed(view):
+            self._not_before = 0.0  # should I come to lead, or have just, it is for me to settle
         if view.serving:
             if view.corrupt and not self._corrupt:
                 self._not_before = 0.0  # nobody can write until it is known who differs
@@ -92,16 +92,19 @@ class Comparing:
             self.care.note(suspects=suspects(compared[-1], voters), judges=True, judged_at=self.now())
         self.changed()
 
+    @property
+    def _settled(self) -> bool:
+        return self._led is not None and self.now() - self._led >= min(SETTLED, self.interval)
+
     def _due(self, view: View) -> bool:
         if not self.interval or len(view.voters) == 1 or self.now() < self._not_before:
             return False
         if not (view.o.upkeep.window or view.corrupt or disputed(view)):
             return False
-        settled = self._led is not None and self.now() - self._led >= min(SETTLED, self.interval)
         alike = len({minor(version) for version in view.versions if version}) <= 1
         # Under CORRUPT nobody can write, and a majority is enough to name who differs.
         present = view.corrupt or {member.id for member in view.voters} <= view.healthy
-        return settled and alike and present and not view.o.intent.paused
+        return self._settled and alike and present and not view.o.intent.paused
 
     async def _compare(self, view: View) -> Comparison:
         """The digests at my revision of this moment, mine the last."""

@@ -57,19 +57,30 @@ LISTING = 60.0
 """Seconds that the listing of the snapshots may take: every manifest is read once."""
 RECENT = 5.0
 """Seconds for which a listing of the snapshots stands, once it is there. One that takes long goes on beside looks."""
+UNBROKEN = 15.0
+"""Seconds within which the next has to be asked for, so that it stands until that is there: founding takes two looks."""
+
+UNLISTED = Unknown("the store's snapshots are being looked at")
 
 
 @dataclass(frozen=True)
 class _Listing:
     """A question for the snapshots, and how those were then who could have added one. It gives when it was answered,
-    and the answer."""
+    and the answer; `meanwhile` stands until then."""
 
     writers: object
     question: asyncio.Task[tuple[float, Sight[ArchiveView]]]
+    meanwhile: Sight[ArchiveView]
 
-    def is_over(self, now: float, writers: object) -> bool:
-        """Whether it is time for another."""
-        return self.question.done() and (now - self.question.result()[0] > RECENT or self.writers != writers)
+    def answer(self, writers: object) -> Sight[ArchiveView]:
+        """What is known by it, now that the writers are so."""
+        if writers != self.writers:
+            return UNLISTED
+        return self.question.result()[1] if self.question.done() else self.meanwhile
+
+    def age(self, now: float) -> float:
+        """Seconds since it was answered, 0 until then."""
+        return now - self.question.result()[0] if self.question.done() else 0.0
 
 
 @dataclass
@@ -196,13 +207,13 @@ class Looker:
             return NOT_ASKED
         reports = (sight.value for sight in peers.values() if isinstance(sight, Known))
         writers = (self.world.care.facts.saving, {(r.incarnation, r.holding, r.saving) for r in reports})
-        patience, last = 0.0, self._listing
-        if last is None or last.is_over(self.world.now(), writers):
-            last = self._listing = _Listing(writers, asyncio.create_task(self._list()))
+        patience, now, last = 0.0, self.world.now(), self._listing
+        if last is None or last.age(now) > RECENT or (last.question.done() and last.writers != writers):
+            meanwhile = last.answer(writers) if last is not None and last.age(now) <= UNBROKEN else UNLISTED
+            last = self._listing = _Listing(writers, asyncio.create_task(self._list()), meanwhile)
             patience = deadline if deadline > HASTE else 0.0
         await asyncio.wait((last.question,), timeout=patience)
-        stands = last.question.done() and last.writers == writers
-        return last.question.result()[1] if stands else Unknown("the store's snapshots are being looked at")
+        return last.answer(writers)
 
     async def _list(self) -> tuple[float, Sight[ArchiveView]]:
         answer = await _sight(LISTING, restorable, self.world.archive)

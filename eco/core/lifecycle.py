@@ -121,7 +121,9 @@ def _hidden(view: View) -> str:
 def _serve(view: View, memory: Memory, policy: Policy, because: str) -> Step:
     if view.leading:
         mine = _register_anew(view, memory) or _own(view) or reseeding.void(view)
-        mine = mine or membership.look_after(view, memory, policy) or upkeep.hand_over(view, memory, policy)
+        mine = mine or membership.look_after(view, memory, policy)
+        if mine is None or isinstance(mine, Hold):
+            mine = upkeep.hand_over(view, memory, policy) or mine
     else:
         mine = _own(view) or _relieve(view, memory, policy)
     apart_from = "" if view.my_registry else apart.told(view)

@@ -230,7 +230,8 @@ def alarms(view: View, memory: Memory, policy: Policy) -> list[str]:
 
 def successor(view: View) -> Member | None:
     """The voter to hand leadership to: it answers, follows me, its agent lives and it stays. One that is paused
-    is a late choice, as its agent would look after nobody; so is one whose data is in doubt, which would hand it on."""
+    is a late choice, as its agent would look after nobody; so are those that would hand it on: one whose data is in doubt,
+    or whose disk is slower by tenths of a second."""
     mine = view.mine
     if mine is None:
         return None
@@ -239,19 +240,18 @@ def successor(view: View) -> Member | None:
         for m in view.voters
         if m.id != mine.mine.member_id and m.id in view.healthy and m.id != mine.mine.leader and _stays(view, m)
     ]
-    manned, doubts = [m for m in fit if view.name_of(m) in view.reports], doubted(view)
-    manned.sort(key=lambda m: (m.id in doubts, view.reports[view.name_of(m)].paused, -_index(view, m)))
+    manned = sorted((m for m in fit if view.name_of(m) in view.reports), key=lambda m: _lateness(view, m))
     return next(iter(manned or fit), None)
+
+
+def _lateness(view: View, heir: Member) -> tuple[bool, bool, float, int]:
+    report, status = view.reports[view.name_of(heir)], view.status_of(heir.id)
+    return heir.id in doubted(view), report.paused, round(report.sync or 0.0, 1), -status.raft_index if status else 0
 
 
 def _stays(view: View, member: Member) -> bool:
     report = view.reports.get(view.name_of(member))
     return not reason_to_leave(view, member) and not (report is not None and report.stopping)
-
-
-def _index(view: View, member: Member) -> int:
-    status = view.status_of(member.id)
-    return status.raft_index if status else 0
 
 
 # ---------------------------------------------------------------- oneself

@@ -139,7 +139,8 @@ def relief(view: View, compacted: int) -> Relief | None:
         size = f"{used // MIB} of {quota // MIB} MiB"
         return Await(f"the keys themselves fill {', '.join(filled)} ({size}): delete some, or raise etcd.backend-quota")
     waits = "no database is rewritten until etcd's new settings are in force, or taken back"
-    return Await(waits if view.outdated else "the members' databases are rewritten, one after the other")
+    outdated = view.outdated or any(report.outdated not in ("", WHY) for report in view.reports.values())
+    return Await(waits if outdated else "the members' databases are rewritten, one after the other")
 
 
 def refusing(alarms: Iterable[str]) -> str:

@@ -129,7 +129,6 @@ class Registry:
         eco's making) and `Refused` (access denied, or the registry is another cluster's).
         """
         keys = await self._list("")
-        beat = await self._beat(keys)
         if self._seen is None or self._seen[0] != keys:
             self._seen = None
             view = await self._look_at(keys)
@@ -138,6 +137,7 @@ class Registry:
                 self._seen = keys, view
         else:
             view = self._seen[1]
+        beat = await self._beat(keys)  # last: a look that runs out of time has then read records, and those are kept
         decided = max((charter.number for charter in view.charters), default=0)
         self._void |= {nonce for nonce, number in self._open.items() if number <= decided}
         self._void |= {order.nonce for order in view.orders if order.alive < beat.counter}

@@ -26,6 +26,12 @@ async def test_a_scenario_is_played_and_told(eco: Eco, tmp_path: Path) -> None:
     assert "a of a serve, generation 1 from nothing, nothing is lost" in told.stdout.splitlines()[-1]
 
 
+async def test_a_byte_order_mark_is_no_part_of_a_scenario(eco: Eco, tmp_path: Path) -> None:
+    (tmp_path / "s.txt").write_text(STORY, encoding="utf-8-sig")
+
+    assert (await eco("rehearse", tmp_path / "s.txt")).exit_code == 0
+
+
 async def test_a_transcript_is_written_and_from_then_on_compared(eco: Eco, tmp_path: Path) -> None:
     file = tmp_path / "s.txt"
     file.write_text(STORY)

@@ -10,6 +10,7 @@ UPKEEP = "tests/sim/test_upkeep_on_stage.py::test_"
 EXCHANGED = "tests/sim/test_exchanged_disks.py::test_"
 ODD = "tests/sim/test_data_that_differs.py::test_leadership_is_not_handed_to_the_odd_one"
 ORDINARY = "tests/sim/test_ordinary_life.py::test_"
+NEWEST = "tests/sim/test_newest_snapshots.py::test_"
 BIRTHS = "tests/sim/test_traces_of_births.py::test_"
 
 NEVER_SERVED = (
@@ -24,7 +25,49 @@ FOUND = (
         "eco/agent/look.py",
         "answer = await _sight(LISTING, restorable, self.world.archive)\n        return self.world.now(), answer",
         "return self.world.now(), await _sight(LISTING, restorable, self.world.archive)",
-        "tests/sim/test_newest_snapshots.py::test_a_store_that_is_slow_to_list_its_snapshots_is_recovered_from",
+        f"{NEWEST}a_store_that_is_slow_to_list_its_snapshots_is_recovered_from",
+    ),
+    mutant(
+        "found: a listing ends before the next one is there",
+        "eco/agent/look.py",
+        "UNBROKEN = 15.0",
+        "UNBROKEN = 0.0",
+        f"{NEWEST}a_slow_listing_lasts_for_both_looks_of_a_founding_beside_a_silent_machine",
+    ),
+    mutant(
+        "found: the beat is read before the records",
+        "eco/registry/__init__.py",
+        "        if self._seen is None or self._seen[0] != keys:\n",
+        "        if self._seen is None or self._seen[0] != keys:\n            await self._beat(keys)\n",
+        f"{NEWEST}a_store_that_takes_a_second_for_every_request_is_recovered_from",
+    ),
+    mutant(
+        "found: a slow disk is a successor like any other",
+        "eco/core/membership.py",
+        "round(report.sync or 0.0, 1)",
+        "0.0",
+        f"{UPKEEP}who_is_to_be_started_anew_does_not_hand_over_to_a_slow_disk",
+    ),
+    mutant(
+        "found: a slow leader waits for the store",
+        "eco/core/lifecycle.py",
+        "if mine is None or isinstance(mine, Hold):",
+        "if mine is None:",
+        f"{UPKEEP}a_slow_leader_hands_over_while_a_learner_awaits_the_store",
+    ),
+    mutant(
+        "found: a rewriting is told that a follower's settings hold up",
+        "eco/core/upkeep.py",
+        "waits if outdated else",
+        "waits if view.outdated else",
+        f"{UPKEEP}a_full_database_that_awaits_the_settings_of_a_follower_says_so",
+    ),
+    mutant(
+        "found: a doubt that is first heard as the leader waits for the next comparison",
+        "eco/agent/comparing.py",
+        "not self._settled and disputed(view)",
+        "not view.leading and disputed(view)",
+        "tests/sim/test_data_that_differs.py::test_the_odd_leader_is_removed_by_a_successor_that_has_compared_lately",
     ),
     mutant(
         "found: the judge expects agents to know of a machine that has vanished",
@@ -62,8 +105,8 @@ FOUND = (
     mutant(
         "found: who stops hands leadership to the odd one",
         "eco/core/membership.py",
-        "(m.id in doubts, ",
-        "(",
+        "return heir.id in doubted(view), ",
+        "return False, ",
         f"{ODD}[a stop]",
     ),
     mutant(

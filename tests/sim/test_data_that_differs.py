@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING
 
 import pytest
 
+from eco.agent.comparing import SETTLED
 from eco.sim.agent import MAINTENANCE
 from eco.sim.stage import healthy
 from tests.sim.stories import INSTANT, LONG, WELL, followers, leader, serving, told, wipe
@@ -95,8 +96,8 @@ def test_leadership_is_not_handed_to_the_odd_one(why: str) -> None:
     async def story(stage: Stage) -> None:
         odd, first = followers(stage)[0], leader(stage)
         member, led = alter(odd), serving(stage).leader
-        await stage.until(doubts(first, member), MAINTENANCE.compare_interval + LONG, "it is found")
         stage.store.cut.add(first.name)  # no change of voters
+        await stage.until(doubts(first, member), MAINTENANCE.compare_interval + LONG, "it is found")
         for follower in followers(stage)[1:]:
             follower.volume.sync *= 2
 
@@ -107,5 +108,23 @@ def test_leadership_is_not_handed_to_the_odd_one(why: str) -> None:
         await stage.until(lambda _: serving(stage).leader != led, LONG, "another one leads", every=INSTANT)
 
         assert leader(stage) is not odd
+
+    told("abc", story)
+
+
+def test_the_odd_leader_is_removed_by_a_successor_that_has_compared_lately() -> None:
+    """The successor first hears of the doubt when it leads."""
+
+    async def story(stage: Stage) -> None:
+        second, odd = followers(stage)
+        assert second.volume.files is not None
+        await stage.for_seconds(2 * SETTLED)
+        serving(stage).move(second.volume.files.member)
+        await stage.for_seconds(2 * SETTLED)
+
+        member = alter(odd)
+        serving(stage).move(member)
+
+        await stage.until(lambda _: member not in serving(stage).members, WELL, "it is removed")
 
     told("abc", story)

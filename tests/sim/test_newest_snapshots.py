@@ -4,8 +4,9 @@ from __future__ import annotations
 
 import pytest
 
+from eco.core.model import Presence
 from eco.sim.stage import Stage, healthy
-from tests.sim.stories import BORN, WELL, played, told, wipe
+from tests.sim.stories import BORN, WELL, founded, played, told, wipe
 
 
 def saves(stage: Stage) -> bool:
@@ -62,6 +63,30 @@ def test_a_store_that_is_slow_to_list_its_snapshots_is_recovered_from(seconds: f
         stage.store.listing = seconds
         for machine in stage.machines.values():
             wipe(machine)
+        await stage.until(healthy("abc"), WELL, "recovered")
+
+    told("abc", story, loses=True)
+
+
+@pytest.mark.parametrize("seconds", [2.6, 4.0])
+def test_a_slow_listing_lasts_for_both_looks_of_a_founding_beside_a_silent_machine(seconds: float) -> None:
+    async def story(stage: Stage) -> None:
+        await stage.until(lambda stage: bool(stage.snapshots), WELL, "backed up")
+        stage.store.listing, stage.network.delay = seconds, (1.15, 1.2)
+        stage.machines["b"].lose_power()
+        stage.machines["b"].presence = Presence.GONE
+        wipe(stage.machines["a"])
+        await stage.until(founded(2), WELL, "recovered")
+
+    told("abc", story, loses=True)
+
+
+def test_a_store_that_takes_a_second_for_every_request_is_recovered_from() -> None:
+    async def story(stage: Stage) -> None:
+        await stage.until(lambda stage: bool(stage.snapshots), WELL, "backed up")
+        stage.store.delay = (1.0, 1.05)
+        for name in "ab":
+            wipe(stage.machines[name])
         await stage.until(healthy("abc"), WELL, "recovered")
 
     told("abc", story, loses=True)

@@ -10,6 +10,7 @@ from eco.core.model import Presence
 from eco.errors import Refused
 from eco.etcd.install import Version
 from eco.sim.agent import CLUSTER
+from eco.sim.script_deeds import RIGHT
 from eco.sim.stage import healthy, seeded
 from eco.sim.strangers import pester
 from eco.snapshots.naming import manifest_key
@@ -227,5 +228,54 @@ def test_a_node_that_has_missed_two_upgrades_joins_anew() -> None:
         await reboot_with(stage, late, 2)
 
         await stage.until(healthy("abc"), WELL, "it is a member again")
+
+    told("abc", story)
+
+
+@pytest.mark.parametrize("which", [0, 1])
+def test_who_is_to_be_started_anew_does_not_hand_over_to_a_slow_disk(which: int) -> None:
+    """That one would hand it back, before it has led for long enough to give anybody a turn."""
+
+    async def story(stage: Stage) -> None:
+        first, slow = leader(stage), followers(stage)[which]
+        slow.volume.sync, led = 2.0, serving(stage).leader
+        await stage.for_seconds(60)
+
+        first.configure(RIGHT)
+        await stage.until(lambda _: serving(stage).leader != led, WELL, "another leads")
+
+        assert leader(stage) is not slow
+
+    told("abc", story)
+
+
+def test_a_slow_leader_hands_over_while_a_learner_awaits_the_store() -> None:
+    async def story(stage: Stage) -> None:
+        first = leader(stage)
+        stage.store.cut.add(first.name)
+        stage.provider.desired += 1
+        stage.add("d").start_agent()
+        await stage.until(lambda _: len(serving(stage).members) == 4, LONG, "it is a learner")
+
+        first.volume.sync = 1.0
+
+        await stage.until(lambda _: leader(stage) is not first, LONG, "another leads")
+
+    told("abc", story)
+
+
+def test_a_full_database_that_awaits_the_settings_of_a_follower_says_so() -> None:
+    async def story(stage: Stage) -> None:
+        first, (other, dead) = leader(stage), followers(stage)
+        dead.lose_power()
+        other.configure(RIGHT)
+        await stage.for_seconds(30)
+
+        serving(stage).fill()
+        await stage.for_seconds(WELL)
+
+        assert first.agent is not None
+        assert first.agent.page is not None
+        assert "until etcd's new settings are in force" in "".join(first.agent.page.alarms)
 
     told("abc", story)
