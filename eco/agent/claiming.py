@@ -57,7 +57,8 @@ class Claiming(Struct, frozen=True):
         database = self.world.data.place(MEMBER) / MEMBER / DATABASE
         if isinstance(self.world.child.look(), Running) or is_locked(database):
             raise Unavailable(f"etcd was stopped, and yet something works on {database}")
-        self.world.data.stamp("freeze.stamp", replace(stamp, pledge=Pledge(step.number, step.lost)))
+        whose = view_of(o).guest or stamp.name  # this may be the first stamp
+        self.world.data.stamp("freeze.stamp", replace(stamp, name=whose, pledge=Pledge(step.number, step.lost)))
         return f"frozen for claim {step.number}"
 
     async def burn(self, step: Burn, o: Observation) -> str:
@@ -146,7 +147,7 @@ class Claiming(Struct, frozen=True):
             raise Refused("etcd runs: its data is not put aside under it")
         registry_id = o.registry.value.registry_id if isinstance(o.registry, Known) else ""
         then = Stamp(
-            name=o.me,
+            name=charter.founders[0].name if charter is not None else o.me,  # the disk may have come to another node
             incarnation=side.incarnation,
             nonce=disk.stamp.nonce,
             cluster=o.cluster,

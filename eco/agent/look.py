@@ -58,7 +58,7 @@ LISTING = 60.0
 RECENT = 5.0
 """Seconds for which a listing of the snapshots stands, once it is there. One that takes long goes on beside looks."""
 UNBROKEN = 15.0
-"""Seconds within which the next has to be asked for, so that it stands until that is there: founding takes two looks."""
+"""Seconds within which the next is asked for, so that it stands until that is there: founding takes two looks."""
 
 UNLISTED = Unknown("the store's snapshots are being looked at")
 
@@ -247,7 +247,10 @@ class Looker:
 
     def _at_home(self, member: Member, known: tuple[Instance, ...]) -> Member:
         """A member with the client URL of the instance at its peer URL first: what it has published
-        may be a load balancer's, behind which another member answers."""
+        may be a load balancer's, behind which another member answers. But one that has published the address of the
+        instance of its name is there: its peer URL may be another's by now."""
+        if any(i.name == member.name and self.world.client_url(i) in member.client_urls[:1] for i in known):
+            return member
         own = tuple(self.world.client_url(i) for i in known if _is_at(i, member))
         return replace(member, client_urls=(*own, *(url for url in member.client_urls if url not in own)))
 

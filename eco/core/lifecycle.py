@@ -162,6 +162,11 @@ def _address(view: View) -> Step | None:
     member, url = view.my_member, view.o.peer_url
     if member is None or member.is_learner or not url or member.peer_urls == (url,) or _speaks_otherwise(view, member):
         return None
+    taken = any(url in other.peer_urls for other in (*view.voters, *view.learners) if other.id != member.id)
+    heir = view.instance_at(member.peer_urls)
+    if taken and heir is not None and heir.name != view.o.me:  # etcd lists no URL twice: of two, one has to let go
+        nowhere = f"{url.partition(':')[0]}://{member.id}.invalid:{heir.peer_port}"
+        return UpdatePeerUrl(member.id, nowhere, f"{url} is not free yet, and {heir.name} needs my old peer URL")
     return UpdatePeerUrl(member.id, url, f"my peer URL is {url}, the member list says {', '.join(member.peer_urls)}")
 
 

@@ -230,8 +230,8 @@ def alarms(view: View, memory: Memory, policy: Policy) -> list[str]:
 
 def successor(view: View) -> Member | None:
     """The voter to hand leadership to: it answers, follows me, its agent lives and it stays. One that is paused
-    is a late choice, as its agent would look after nobody; so are those that would hand it on: one whose data is in doubt,
-    or whose disk is slower by tenths of a second."""
+    is a late choice, as its agent would look after nobody; so are those that would hand it on: one whose data is in
+    doubt, or whose disk is slower by tenths of a second."""
     mine = view.mine
     if mine is None:
         return None

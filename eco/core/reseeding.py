@@ -115,7 +115,7 @@ def _last_voters(view: View) -> tuple[Voter, ...]:
 def freeze(view: View, because: str) -> Step | None:
     """The pledge of a node that holds data, for the next number; None when it has made it, or holds none."""
     disk = view.disk
-    if disk is None or disk.data is Data.ABSENT or not disk.stamped:
+    if disk is None or disk.data is Data.ABSENT or not (disk.stamped or view.my_charter):
         return None
     number, pledge = view.next_number, disk.stamp.pledge
     if pledge is not None and view.binds(pledge.number, view.generation):
@@ -307,6 +307,8 @@ def chartered(view: View) -> Step | None:
     side = disk.stamp.side if disk else None
     if disk is None or side is None or side.forfeited or isinstance(view.o.process, Running):
         return None
+    if side.swapping and view.guest and view.charter_of(side.number) is None:
+        return Hold(f"the swap to generation {side.number} has begun; awaiting its charter, which says whose it is")
     if side.swapping and disk.restored is not None:
         return Swap(side.number, f"finish the swap to generation {side.number}")
     charter = view.charter

@@ -282,7 +282,7 @@ def blind(view: View, _memory: Memory, _policy: Policy) -> str:
         return ""
     if isinstance(view.o.disk, Unknown):
         return f"my data directory: {view.o.disk.because}"
-    disk = view.o.disk.value
+    disk = view.disk or view.o.disk.value
     missing: list[str] = []
     if isinstance(view.o.registry, Unknown) and not (disk.data is Data.PRESENT and disk.stamped):
         missing.append(f"the registry: {view.o.registry.because}")

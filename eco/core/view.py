@@ -996,13 +996,15 @@ class View:
         return tuple(status.version if status else "" for status in said)
 
     def instance_of(self, member: Member) -> Instance | None:
-        """The listed instance behind a member: the one whose agent has vouched for its data, else
-        the one at its peer URL (addresses are used again), else the one of its published name."""
+        """The listed instance behind a member: the one whose agent has vouched for its data, else the one that runs
+        it, else the one at its peer URL (addresses are used again), else the one of its published name."""
         recorded, instances = self.recorded.get(member.id), self.group.instances if self.group else ()
         if recorded is not None and recorded.incarnation:
             return next((i for i in instances if i.name == recorded.name), None)
+        runs = {r.name for r in self.reports.values() if (r.member_id, r.holding) == (member.id, Holding.RUNNING)}
+        running = next((i for i in instances if i.name in runs), None)
         named = next((i for i in instances if i.name == member.name), None)
-        return self.instance_at(member.peer_urls) or named
+        return running or self.instance_at(member.peer_urls) or named
 
     def medium_of(self, name: str, recorded: Medium = Medium.PERSISTENT) -> Medium:
         """How long this instance's disk lives. A provider that knows it of each has no word for one that it does not

@@ -26,7 +26,7 @@ from eco.errors import Refused
 
 if TYPE_CHECKING:
     import random
-    from collections.abc import Callable, Collection, Iterable, Mapping
+    from collections.abc import Callable, Collection, Mapping
 
     from eco.core.model import Id, Setup
 
@@ -414,10 +414,12 @@ class Cluster:
         if self.leader == member:
             self.leader = ""
 
-    def update(self, member: Id, urls: Iterable[str]) -> None:
-        """As etcd does."""
+    def update(self, member: Id, urls: Collection[str]) -> None:
+        """As etcd does, or refuses to."""
         if member not in self.members:
             raise Refused("etcdserver: member not found")
+        if any(url in each.peer_urls for each in self.members.values() if each.id != member for url in urls):
+            raise Refused("etcdserver: Peer URLs already exists")
         self._agree()
         self.members[member] = replace(self.members[member], peer_urls=tuple(urls))
 

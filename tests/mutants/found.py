@@ -21,6 +21,62 @@ NEVER_SERVED = (
 
 FOUND = (
     mutant(
+        "found: a member is asked where its old peer URL is",
+        "eco/agent/look.py",
+        "if any(i.name == member.name and",
+        "if any(False and",
+        f"{EXCHANGED}two_voters_that_have_each_others_address_are_listed_there_in_the_end",
+    ),
+    mutant(
+        "found: who finishes a swap stamps its own name",
+        "eco/agent/claiming.py",
+        "charter.founders[0].name if charter is not None else o.me",
+        "o.me",
+        f"{EXCHANGED}who_finishes_the_swap_of_another_does_not_vote_under_that_name",
+    ),
+    mutant(
+        "found: the swap of another is finished without its charter",
+        "eco/core/reseeding.py",
+        "if side.swapping and view.guest and",
+        "if False and",
+        f"{EXCHANGED}who_finishes_the_swap_of_another_does_not_vote_under_that_name",
+    ),
+    mutant(
+        "found: data without a stamp is not frozen",
+        "eco/core/reseeding.py",
+        "(disk.stamped or view.my_charter)",
+        "disk.stamped",
+        f"{EXCHANGED}a_founder_that_has_lost_all_but_its_old_data_begins_from_that_again",
+    ),
+    mutant(
+        "found: who freezes data without a stamp makes it its own",
+        "eco/agent/claiming.py",
+        "view_of(o).guest or stamp.name",
+        "stamp.name",
+        f"{EXCHANGED}damaged_data_without_a_stamp_is_frozen_and_stays_whose_it_is",
+    ),
+    mutant(
+        "found: the join of another keeps a voter from being replaced",
+        "eco/core/situation.py",
+        "view.disk or view.o.disk.value",
+        "view.o.disk.value",
+        f"{EXCHANGED}a_voter_that_is_left_with_the_join_of_another_is_replaced",
+    ),
+    mutant(
+        "found: nobody lets go of its old peer URL",
+        "eco/core/lifecycle.py",
+        "if taken and heir",
+        "if False and heir",
+        f"{EXCHANGED}two_voters_that_have_each_others_address_are_listed_there_in_the_end",
+    ),
+    mutant(
+        "found: a learner is taken for who has its old address",
+        "eco/core/view.py",
+        "return running or self",
+        "return self",
+        f"{EXCHANGED}a_learner_that_has_swapped_addresses_with_a_voter_gets_its_vote",
+    ),
+    mutant(
         "found: a listing that takes long is old when it is there",
         "eco/agent/look.py",
         "answer = await _sight(LISTING, restorable, self.world.archive)\n        return self.world.now(), answer",

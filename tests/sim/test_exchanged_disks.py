@@ -1,5 +1,5 @@
-"""A disk on which a first start is due comes to another machine. etcd goes by the address of the machine: started
-there, it would be that machine's voter, with an empty log."""
+"""Between two effects a disk or an address comes to another machine, or a stamp is lost: nobody may take another's
+place. A first start on another's empty disk would be the machine's own voter, with an empty log."""
 
 from __future__ import annotations
 
@@ -8,7 +8,24 @@ from typing import TYPE_CHECKING
 import pytest
 
 from eco.sim.stage import Stage, healthy
-from tests.sim.stories import SEED, WELL, followers, played, serving, told
+from tests.sim.stories import (
+    INSTANT,
+    LONG,
+    SEED,
+    WELL,
+    destroy,
+    followers,
+    frozen,
+    generations,
+    holds,
+    isolate,
+    leader,
+    order,
+    played,
+    serving,
+    told,
+    wipe,
+)
 
 if TYPE_CHECKING:
     from eco.sim.machine import Machine
@@ -89,3 +106,136 @@ def test_a_founder_does_not_start_on_the_empty_disk_of_another(late: str) -> Non
         stage.judge.whole()
 
     played(stage, story)
+
+
+def test_a_voter_that_is_left_with_the_join_of_another_is_replaced() -> None:
+    async def story(stage: Stage) -> None:
+        voter = followers(stage)[0]
+        stage.provider.desired += 1
+        new = stage.add("d")
+        new.start_agent()
+        await cut_before(stage, new, "start.stamp")
+
+        new.exchange(voter)
+
+        await stage.until(healthy("abcd"), WELL, "all serve")
+
+    told("abc", story)
+
+
+async def in_step(stage: Stage) -> Machine:
+    """a, once it has all that was acknowledged."""
+    a, cluster = stage.machines["a"], serving(stage)
+    await stage.until(lambda _: holds(a, cluster.committed), WELL, "in step", every=INSTANT)
+    return a
+
+
+async def founder_before(stage: Stage, effect: str) -> Machine:
+    """a, which alone is left, has founded the next generation, and is off."""
+    a = await in_step(stage)
+    for name in "bc":
+        wipe(stage.machines[name])
+    await cut_before(stage, a, effect)
+    return a
+
+
+@pytest.mark.parametrize("store", ["there", "away"])
+@pytest.mark.parametrize("effect", ["swap.begin", "swap.in", "swap.stamp"])
+def test_who_finishes_the_swap_of_another_does_not_vote_under_that_name(effect: str, store: str) -> None:
+    """The provider says that this one is gone, and nobody would await it."""
+
+    async def story(stage: Stage) -> None:
+        volume = (await founder_before(stage, effect)).volume
+        destroy(stage, "a")
+        stage.store.cut = {"z"} if store == "away" else set()
+        heir = stage.add("z", volume)
+        heir.start_agent()
+        await stage.for_seconds(A_WHILE)
+        stage.store.heal()
+        await stage.until(healthy("bcz"), WELL, "all serve")
+
+        isolate(stage, "b")
+        await stage.for_seconds(A_WHILE)
+        heir.lose_power()
+        destroy(stage, "c")
+        stage.network.heal()
+        await stage.for_seconds(WELL)
+        heir.power_on()
+
+        await stage.until(healthy("bz"), WELL, "both serve")
+
+    told("abc", story)
+
+
+def test_a_founder_that_has_lost_all_but_its_old_data_begins_from_that_again() -> None:
+    async def story(stage: Stage) -> None:
+        a = await founder_before(stage, "swap.begin")
+        a.volume.stamp, a.volume.sides = None, {}
+        a.power_on()
+
+        await stage.until(healthy("abc"), WELL, "all serve")
+
+    told("abc", story)
+
+
+@pytest.mark.parametrize("holder", "bc")
+def test_damaged_data_without_a_stamp_is_frozen_and_stays_whose_it_is(holder: str) -> None:
+    async def story(stage: Stage) -> None:
+        await in_step(stage)
+        b, c, volume = stage.machines["b"], stage.machines["c"], stage.machines["b"].volume
+        b.lose_power()
+        wipe(c)
+        assert volume.files is not None
+        volume.stamp, volume.files.damage = None, "walpb: crc mismatch"
+        if holder == "c":
+            c.exchange(b)
+            destroy(stage, "b")
+            await stage.for_seconds(LONG)
+            await order(stage, 2, "c")
+        b.power_on()
+
+        await stage.until(frozen(stage.machines[holder]), WELL, "it is frozen", every=INSTANT)
+
+        assert volume.stamp is not None
+        assert volume.stamp.name == "b"
+        await stage.until(healthy(stage.machines), WELL, "all serve")
+
+    told("abc", story)
+
+
+def swap_addresses(one: Machine, other: Machine) -> None:
+    here, there = one.address, other.address
+    other.lose_power()
+    one.move(there)
+    other.move(here)
+
+
+def at_home(stage: Stage) -> bool:
+    """All vote, and are listed where they are."""
+    return healthy(stage.machines)(stage) and all(map(serving(stage).at_home, serving(stage).running.values()))
+
+
+def test_two_voters_that_have_each_others_address_are_listed_there_in_the_end() -> None:
+    async def story(stage: Stage) -> None:
+        swap_addresses(leader(stage), followers(stage)[0])
+
+        await stage.until(at_home, WELL, "all are at home")
+
+    assert generations(told("abc", story)) == [1]
+
+
+def test_a_learner_that_has_swapped_addresses_with_a_voter_gets_its_vote() -> None:
+    async def story(stage: Stage) -> None:
+        stage.provider.desired += 1
+        new, voter = stage.add("d"), followers(stage)[0]
+        stage.store.cut.add(leader(stage).name)  # no promotion
+        new.start_agent()
+        await stage.until(lambda _: new.process is not None and new.process.served, WELL, "it is a learner")
+
+        swap_addresses(new, voter)
+        await stage.for_seconds(A_WHILE)
+        stage.store.heal()
+
+        await stage.until(at_home, WELL, "all are at home")
+
+    told("abc", story)
