@@ -196,8 +196,9 @@ def test_damaged_data_without_a_stamp_is_frozen_and_stays_whose_it_is(holder: st
 
         await stage.until(frozen(stage.machines[holder]), WELL, "it is frozen", every=INSTANT)
 
-        assert volume.stamp is not None
-        assert volume.stamp.name == "b"
+        stamp = stage.machines[holder].volume.stamp
+        assert stamp is not None
+        assert stamp.name == "b"
         await stage.until(healthy(stage.machines), WELL, "all serve")
 
     told("abc", story)
