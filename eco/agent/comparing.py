@@ -56,6 +56,8 @@ class Comparing:
         self._led = (self._led if self._led is not None else o.now) if view.leading else None
         if view.serving and not (view.leading and self.care.facts.judges):
             self.care.note(suspects=tuple(sorted(doubted(view))), judges=False)
+        if view.serving and not view.leading:
+            self.care.note(compared=())  # should I lead again, others may have found otherwise since
         if view.serving and not self._settled and disputed(view):
             self._not_before = 0.0  # should I come to lead, or have just, it is for me to settle
         if view.serving:

@@ -52,7 +52,7 @@ def explain(  # noqa: PLR0913 -- each is an option
 
     [bold]Exit codes[/bold]
     0  shown; with JOURNAL: every decision that can be compared is the same
-    1  the journal cannot be read
+    1  the journal cannot be read; with JOURNAL also: nothing can be compared
     3  with JOURNAL: something would be decided otherwise
 
     [bold]Examples[/bold]

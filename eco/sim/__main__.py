@@ -72,6 +72,7 @@ def main() -> int:
     if asked.shrink is not None:
         if outcome(asked.shrink).played:
             parser.error(f"seed {asked.shrink} does not fail: there is nothing to shrink")
+        sys.stderr.write(f"playing it once without each of its {len(drawn(asked.shrink).faults)} faults\n")
         sys.stdout.write(_scenario(asked.shrink))
         return 0
     if asked.replay is not None:

@@ -68,6 +68,12 @@ class Deeds:
         if lasts is not None:
             self.chaos.later(lasts, lambda: self._undo(OPPOSITES[verb], names))
 
+    def machine(self, name: str) -> Machine:
+        """The machine of this name. Raises `Unmet` where a fault that dice choose has taken it away."""
+        if name not in self._stage.machines:
+            raise Unmet(f"{name} is gone by now; there are {', '.join(sorted(self._stage.machines)) or 'no machines'}")
+        return self._stage.machines[name]
+
     def resize(self, desired: int) -> None:
         """So many machines are desired."""
         self._stage.provider.desired = desired
@@ -87,12 +93,14 @@ class Deeds:
         there = {held for volume in self._stage.volumes() for held in volume.holds()}
         judge.obeying |= word.accept_data_loss or any(incarnation in there for _, incarnation in lost)
         self._stage.trace.add("-", "fault", str(word))
+        if not self._agents():
+            raise Unmet("no agent runs that could be told")
         await self._agents()[0].world.registry.order(order)
 
     # ------------------------------------------------------------ to some
 
     async def _do_to(self, verb: Verb, names: tuple[str, ...]) -> None:
-        machines = [self._stage.machines[name] for name in names]
+        machines = [self.machine(name) for name in names]
         for machine in machines if verb in AFTER_STOPS else ():
             while machine.agent is not None and not machine.supervised:
                 await self._stage.for_seconds(MOMENT)
@@ -100,7 +108,6 @@ class Deeds:
             machine.disturb(verb.value)
             TO_MACHINE[verb](machine)
         if verb is Verb.TERMINATE:
-            self._order = [name for name in self._order if name not in names]
             self._regroup()
 
     def _undo(self, verb: Verb, names: tuple[str, ...]) -> None:
@@ -120,7 +127,7 @@ class Deeds:
 
     def _regroup(self) -> None:
         """Those beyond the desired number, by the order in which they came, are to leave."""
-        for at, name in enumerate(self._order):
+        for at, name in enumerate(name for name in self._order if name in self._stage.machines):
             staying = at < self._stage.provider.desired
             self._stage.machines[name].presence = Presence.PRESENT if staying else Presence.LEAVING
 
@@ -133,7 +140,7 @@ class Deeds:
 
     async def _lead(self, name: str) -> None:
         """Ask for it until it leads."""
-        stage, process = self._stage, self._stage.machines[name].process
+        stage, process = self._stage, self.machine(name).process
         end = stage.loop.time() + SOON
         if process is None:
             raise Unmet(f"{name} cannot lead: its etcd does not run")
@@ -241,8 +248,9 @@ TO_MACHINE: Mapping[Verb, ToMachine] = {
 
 
 def _spoil_snapshot(stage: Stage) -> None:
-    for key in sorted(stage.snapshots)[-1:]:
-        stage.rot(key)
+    if not stage.snapshots:
+        raise Unmet("there is no snapshot yet that could be spoilt")
+    stage.rot(max(stage.snapshots))
 
 
 TO_ALL: Mapping[Verb, ToAll] = {

@@ -212,9 +212,9 @@ class _Player:
                 well = serving(names)
                 return lambda: well(stage)
             case Shows(names, situation):
-                return lambda: all(self._situation(stage.machines[name]) == situation.value for name in names)
+                return lambda: all(self._situation(self._deeds.machine(name)) == situation.value for name in names)
             case Explains(name, words):
-                return lambda: words in self._because(stage.machines[name])
+                return lambda: words in self._because(self._deeds.machine(name))
             case Generation(number, origin):
                 return lambda: any(c.number == number and origin in (None, c.origin) for c in self._founded()[-1:])
             case Lost(any=some):

@@ -249,7 +249,7 @@ async def test_without_the_memory_a_difference_is_uncertain(eco: Eco, tmp_path: 
 
     result = await eco("explain", tmp_path / "j")
 
-    assert result.exit_code == 0
+    assert result.exit_code == 1
     assert "today: BLIND" in result.stdout
     assert "cannot be compared: the memory was not recorded" in result.stdout
 
@@ -264,7 +264,7 @@ async def test_facts_of_a_newer_eco_are_named_and_a_difference_is_uncertain(eco:
 
     assert "j:1: facts.disk.known.temperature is unknown to this eco" in agreed.stderr
     assert "1 as then" in agreed.stdout
-    assert other.exit_code == 0
+    assert other.exit_code == 1
     assert "1 cannot be compared" in other.stdout
 
 
@@ -274,7 +274,7 @@ async def test_facts_that_are_none_are_told_by_their_name(eco: Eco, tmp_path: Pa
 
     result = await eco("explain", tmp_path / "j")
 
-    assert result.exit_code == 0
+    assert result.exit_code == 1
     assert "cannot be compared: facts.group: Expected `int`, got `str` - at `$.desired`" in result.stdout
 
 

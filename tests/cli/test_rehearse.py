@@ -6,6 +6,8 @@ import os
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+import pytest
+
 from eco.cli.rehearsing.transcript import HEAD
 
 if TYPE_CHECKING:
@@ -58,6 +60,26 @@ async def test_what_does_not_come_true_is_told_with_its_line_and_what_there_was(
     assert told.exit_code == 1
     assert "line 7: not within 5 s: a SERVING\na: no agent" in told.stderr
     assert HEAD not in (tmp_path / "s.txt").read_text()
+
+
+@pytest.mark.parametrize(
+    ("then", "words"),
+    [
+        ("wipe a", "a is gone by now"),
+        ("expect a SERVING", "a is gone by now"),
+        ("expect healthy a within 5s", "not within 5 s"),
+        ("spoil snapshot", "there is no snapshot yet"),
+    ],
+)
+async def test_what_is_not_there_any_more_or_yet_is_told_with_its_line(
+    eco: Eco, tmp_path: Path, then: str, words: str
+) -> None:
+    (tmp_path / "s.txt").write_text(f"machines a\nstart a\nfault replace for 2s dice 1\n{then}\n")
+
+    told = await eco("rehearse", tmp_path / "s.txt")
+
+    assert told.exit_code == 1
+    assert f"line 4: {words}" in told.stderr
 
 
 async def test_of_several_files_the_gravest_counts_and_each_is_told(eco: Eco, tmp_path: Path) -> None:

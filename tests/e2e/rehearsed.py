@@ -77,8 +77,11 @@ def play(script: Script, directory: Path) -> Outcome:
         entrust(fleet, fleet.nodes.values())
         begun = time.monotonic()
         try:
-            outcome = Player(fleet).play(script)
-            fleet.bystander.check_lineage()
+            try:
+                outcome = Player(fleet).play(script)
+            finally:
+                fleet.bystander.check_lineage()
+                fleet.recorder.judge(fleet.lineages())
             fleet.close()
             fleet.check_logs()
         except BaseException as fault:
@@ -128,6 +131,7 @@ class Player:
     def __post_init__(self) -> None:
         self.fleet.ledger = Ledger(self.fleet.directory / "clients", self.fleet.addresses, RATE)
         self.fleet.ledger.start()
+        self.fleet.recorder.start()
 
     def play(self, script: Script) -> Outcome:
         for sentence in script.sentences:

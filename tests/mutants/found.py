@@ -21,6 +21,13 @@ NEVER_SERVED = (
 
 FOUND = (
     mutant(
+        "found: a comparison outlives the leadership in which it was made",
+        "eco/agent/comparing.py",
+        "self.care.note(compared=())",
+        "pass",
+        "tests/sim/test_data_that_differs.py::test_who_leads_again_does_not_go_by_what_it_found_when_it_led_before",
+    ),
+    mutant(
         "found: a member is asked where its old peer URL is",
         "eco/agent/look.py",
         "if any(i.name == member.name and",

@@ -128,3 +128,24 @@ def test_the_odd_leader_is_removed_by_a_successor_that_has_compared_lately() -> 
         await stage.until(lambda _: member not in serving(stage).members, WELL, "it is removed")
 
     told("abc", story)
+
+
+def test_who_leads_again_does_not_go_by_what_it_found_when_it_led_before() -> None:
+    async def story(stage: Stage) -> None:
+        first, (odd, other), led = leader(stage), followers(stage), serving(stage).leader
+        member, files = alter(odd), odd.volume.files
+        assert files is not None
+        assert other.volume.files is not None
+        stage.store.cut.add(first.name)  # no change of voters
+        await stage.until(doubts(first, member), MAINTENANCE.compare_interval + LONG, "it is found")
+        files.altered = False
+        serving(stage).move(other.volume.files.member)
+        await stage.until(lambda stage: not doubts(first, member)(stage), WELL, "all agree again")
+
+        stage.store.heal()
+        serving(stage).move(led)
+        await stage.for_seconds(LONG)
+
+        assert member in serving(stage).voters()
+
+    told("abc", story)

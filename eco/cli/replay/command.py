@@ -81,6 +81,8 @@ def replay(path: Path, choosing: Choosing, output: Output, *, facts: bool) -> No
     shown.end()
     if shown.counted[Verdict.OTHERWISE]:
         raise typer.Exit(Exit.DIFFERENT)
+    if shown.counted[Verdict.UNCERTAIN] and not shown.counted[Verdict.SAME]:
+        fail("not one of these decisions can be compared")
 
 
 @dataclass
