@@ -658,7 +658,8 @@ class Fleet:
                 for earlier in founded[:at]:
                     name = earlier["cluster_id"]
                     kept[name] = min(loss["revision"], kept.get(name, loss["revision"]))
-        return Lineages(tuple(charter["cluster_id"] for charter in founded), kept)
+        empty = frozenset(charter["cluster_id"] for charter in founded if charter["origin"] == "nothing")
+        return Lineages(tuple(charter["cluster_id"] for charter in founded), kept, empty)
 
     def lose_store(self) -> None:
         """The store cannot be reached: a file stands where its directory was."""

@@ -74,11 +74,16 @@ class Lineages:
     """What the charters say: the clusters that they found, in their order, and what each may have lost.
 
     `kept` maps the id of a cluster to the last of its revisions that a later one has taken over; a cluster
-    that is not in it lost nothing.
+    that is not in it lost nothing. Those in `empty` began with nothing, and count revisions from the start.
     """
 
     founded: tuple[str, ...]
     kept: Mapping[str, int] = field(default_factory=dict)
+    empty: frozenset[str] = frozenset()
+
+    def era(self, put: Put) -> int:
+        """How many clusters had begun empty when it was written: within an era no revision is given twice."""
+        return len(self.empty.intersection(self.founded[: self.founded.index(put.cluster_id) + 1]))
 
     def excuses(self, put: Put) -> bool:
         """Whether the world was told that this write may be lost."""
@@ -203,9 +208,9 @@ class Book:
             last = max((put for put in self.puts if put.cluster_id == earlier), key=lambda put: put.begun)
             if last.begun > first.ended:
                 raise SplitBrainError(f"two lineages took writes: {last} was begun after {first} was acknowledged")
-        given: dict[int, Put] = {}
+        given: dict[tuple[int, int], Put] = {}
         for put in self.puts:
-            if (other := given.setdefault(put.revision, put)).key != put.key:
+            if (other := given.setdefault((lineages.era(put) if lineages else 0, put.revision), put)).key != put.key:
                 raise SplitBrainError(f"revision {put.revision} was given to {other} and to {put}")
         if len(rivals := self.rivals()) > 1:
             raise SplitBrainError(f"members {sorted(rivals)} led the same cluster for {RIVALRY} s together")
