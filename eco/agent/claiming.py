@@ -57,8 +57,7 @@ class Claiming(Struct, frozen=True):
         database = self.world.data.place(MEMBER) / MEMBER / DATABASE
         if isinstance(self.world.child.look(), Running) or is_locked(database):
             raise Unavailable(f"etcd was stopped, and yet something works on {database}")
-        whose = view_of(o).guest or stamp.name  # this may be the first stamp
-        self.world.data.stamp("freeze.stamp", replace(stamp, name=whose, pledge=Pledge(step.number, step.lost)))
+        self.world.data.stamp("freeze.stamp", replace(_completed(o), pledge=Pledge(step.number, step.lost)))
         return f"frozen for claim {step.number}"
 
     async def burn(self, step: Burn, o: Observation) -> str:
@@ -147,7 +146,7 @@ class Claiming(Struct, frozen=True):
             raise Refused("etcd runs: its data is not put aside under it")
         registry_id = o.registry.value.registry_id if isinstance(o.registry, Known) else ""
         then = Stamp(
-            name=charter.founders[0].name if charter is not None else o.me,  # the disk may have come to another node
+            name=charter.founders[0].name if charter is not None else disk.stamp.name,  # the disk may be elsewhere
             incarnation=side.incarnation,
             nonce=disk.stamp.nonce,
             cluster=o.cluster,
@@ -172,6 +171,17 @@ class Claiming(Struct, frozen=True):
         await self.world.restoring.end()
         self.world.data.stamp("forfeit.stamp", replace(stamp, side=replace(stamp.side, forfeited=True)))
         return f"what was restored for generation {step.number} is given up"
+
+
+def _completed(o: Observation) -> Stamp:
+    """My stamp, with what the records know of data that has lost its own: once set aside, nothing else tells."""
+    view, disk = view_of(o), seen.disk(o)
+    stamp, charter, voter = disk.stamp, view.my_charter, view.recorded.get(disk.member_id)
+    if stamp.generation or charter is None:
+        return stamp
+    if not disk.stamped and voter is not None and voter.incarnation:
+        stamp = replace(stamp, name=voter.name, incarnation=voter.incarnation)
+    return replace(stamp, generation=charter.number, token=charter.token, registry_id=view.my_registry)
 
 
 def _side(step: Restore, stamp: Stamp, o: Observation, drawn: Callable[[], str]) -> Side:

@@ -199,14 +199,12 @@ class Looker:
         self, disk: Sight[Disk], registry: Sight[RegistryView], peers: dict[str, Sight[Report]], deadline: float
     ) -> Sight[ArchiveView]:
         """The snapshots: asked when they may be all that is left. A hasty look does not wait for them, and no second
-        one waits for the same question. Who has stopped saving, or is back empty, may have left one since it was asked.
-        """
+        one waits for the same question."""
         lived = isinstance(registry, Known) and registry.value.charters != ()
         empty = isinstance(disk, Known) and disk.value.data is Data.ABSENT
         if not lived and not empty:
             return NOT_ASKED
-        reports = (sight.value for sight in peers.values() if isinstance(sight, Known))
-        writers = (self.world.care.facts.saving, {(r.incarnation, r.holding, r.saving) for r in reports})
+        writers = self._writers(registry, peers)
         patience, now, last = 0.0, self.world.now(), self._listing
         if last is None or last.age(now) > RECENT or (last.question.done() and last.writers != writers):
             meanwhile = last.answer(writers) if last is not None and last.age(now) <= UNBROKEN else UNLISTED
@@ -214,6 +212,14 @@ class Looker:
             patience = deadline if deadline > HASTE else 0.0
         await asyncio.wait((last.question,), timeout=patience)
         return last.answer(writers)
+
+    def _writers(self, registry: Sight[RegistryView], peers: dict[str, Sight[Report]]) -> object:
+        """How those are who could add a snapshot. Who has stopped saving, is back empty, or is said to be lost by now
+        may have left one."""
+        reports = (sight.value for sight in peers.values() if isinstance(sight, Known))
+        orders = registry.value.orders if isinstance(registry, Known) else ()
+        listed = {(instance.name, instance.presence) for instance in self.known}
+        return self.world.care.facts.saving, {(r.incarnation, r.holding, r.saving) for r in reports}, listed, orders
 
     async def _list(self) -> tuple[float, Sight[ArchiveView]]:
         answer = await _sight(LISTING, restorable, self.world.archive)

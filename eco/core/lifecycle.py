@@ -7,6 +7,7 @@ walks the rows, the documentation prints them, and a test fails when the two hav
 from __future__ import annotations
 
 from collections.abc import Callable
+from ipaddress import IPv6Address
 
 from msgspec import Struct
 
@@ -43,6 +44,9 @@ from eco.core.view import Evidence, View
 
 Test = Callable[[View, Memory, Policy], str]
 Choice = Callable[[View, Memory, Policy, str], Step]
+
+NOWHERE = IPv6Address("100::")
+"""The addresses at which nothing is (RFC 6666), one for each member id. No name: a joining etcd would wait for it."""
 
 
 class Row(Struct, frozen=True):
@@ -165,7 +169,7 @@ def _address(view: View) -> Step | None:
     taken = any(url in other.peer_urls for other in (*view.voters, *view.learners) if other.id != member.id)
     heir = view.instance_at(member.peer_urls)
     if taken and heir is not None and heir.name != view.o.me:  # etcd lists no URL twice: of two, one has to let go
-        nowhere = f"{url.partition(':')[0]}://{member.id}.invalid:{heir.peer_port}"
+        nowhere = f"{url.partition(':')[0]}://[{NOWHERE + int(member.id, 16)}]:{heir.peer_port}"
         return UpdatePeerUrl(member.id, nowhere, f"{url} is not free yet, and {heir.name} needs my old peer URL")
     return UpdatePeerUrl(member.id, url, f"my peer URL is {url}, the member list says {', '.join(member.peer_urls)}")
 

@@ -307,8 +307,6 @@ def chartered(view: View) -> Step | None:
     side = disk.stamp.side if disk else None
     if disk is None or side is None or side.forfeited or isinstance(view.o.process, Running):
         return None
-    if side.swapping and view.guest and view.charter_of(side.number) is None:
-        return Hold(f"the swap to generation {side.number} has begun; awaiting its charter, which says whose it is")
     if side.swapping and disk.restored is not None:
         return Swap(side.number, f"finish the swap to generation {side.number}")
     charter = view.charter

@@ -253,7 +253,7 @@ class EtcdDirectory:
         fresh = self._next / str(side.number) / "member"
         if _is_log(fresh / "wal"):
             if not side.swapping:
-                self.stamp("swap.begin", replace(stamp, side=replace(side, swapping=True)))
+                self.stamp("swap.begin", replace(stamp, name=then.name, side=replace(side, swapping=True)))
             self._move_aside("swap.aside", "reseeded")
             self._durable.rename("swap.in", fresh, self._member)
         elif not side.swapping or not self._swapped(then.cluster_id):

@@ -137,7 +137,7 @@ class Registry:
                 self._seen = keys, view
         else:
             view = self._seen[1]
-        beat = await self._beat(keys)  # last: a look that runs out of time has then read records, and those are kept
+        beat = await self._beat(keys)  # after the records, which are kept: in a slow store each look gets further
         decided = max((charter.number for charter in view.charters), default=0)
         self._void |= {nonce for nonce, number in self._open.items() if number <= decided}
         self._void |= {order.nonce for order in view.orders if order.alive < beat.counter}

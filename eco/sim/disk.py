@@ -238,7 +238,7 @@ class Directory:
         fresh = volume.sides.get(side.number, Side())
         if fresh.files is not None:
             if not side.swapping:
-                self.stamp("swap.begin", replace(stamp, side=replace(side, swapping=True)))
+                self.stamp("swap.begin", replace(stamp, name=then.name, side=replace(side, swapping=True)))
             self._move_aside("swap.aside", "reseeded")
             self._effect("swap.in")
             volume.files, fresh.files = fresh.files, None

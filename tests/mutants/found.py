@@ -37,16 +37,30 @@ FOUND = (
     mutant(
         "found: who finishes a swap stamps its own name",
         "eco/agent/claiming.py",
-        "charter.founders[0].name if charter is not None else o.me",
+        "charter.founders[0].name if charter is not None else disk.stamp.name",
         "o.me",
         f"{EXCHANGED}who_finishes_the_swap_of_another_does_not_vote_under_that_name",
     ),
     mutant(
-        "found: the swap of another is finished without its charter",
-        "eco/core/reseeding.py",
-        "if side.swapping and view.guest and",
-        "if False and",
-        f"{EXCHANGED}who_finishes_the_swap_of_another_does_not_vote_under_that_name",
+        "found: a swap is begun under the name of the old data",
+        "eco/sim/disk.py",
+        "name=then.name, ",
+        "",
+        f"{EXCHANGED}who_gets_its_disk_back_in_the_swap_of_another_does_not_vote_under_that_name",
+    ),
+    mutant(
+        "found: a first stamp tells no generation",
+        "eco/agent/claiming.py",
+        "generation=charter.number, token",
+        "token",
+        f"{EXCHANGED}data_without_a_stamp_that_was_frozen_and_set_aside_counts_in_the_next_recovery",
+    ),
+    mutant(
+        "found: a listing outlives a silent machine",
+        "eco/agent/look.py",
+        "}, listed, orders",
+        "}, orders",
+        f"{NEWEST}a_slow_listing_does_not_pass_over_the_last_snapshot_of_a_silent_machine",
     ),
     mutant(
         "found: data without a stamp is not frozen",
@@ -58,8 +72,8 @@ FOUND = (
     mutant(
         "found: who freezes data without a stamp makes it its own",
         "eco/agent/claiming.py",
-        "view_of(o).guest or stamp.name",
-        "stamp.name",
+        "name=voter.name, ",
+        "",
         f"{EXCHANGED}damaged_data_without_a_stamp_is_frozen_and_stays_whose_it_is",
     ),
     mutant(

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING
 
 import pytest
 
+from eco.core.model import Origin
 from eco.sim.stage import Stage, healthy
 from tests.sim.stories import (
     INSTANT,
@@ -28,6 +29,7 @@ from tests.sim.stories import (
 )
 
 if TYPE_CHECKING:
+    from eco.sim.disk import Volume
     from eco.sim.machine import Machine
 
 A_WHILE = 20.0
@@ -165,6 +167,75 @@ def test_who_finishes_the_swap_of_another_does_not_vote_under_that_name(effect: 
         await stage.until(healthy("bz"), WELL, "both serve")
 
     told("abc", story)
+
+
+async def guest_founder_before(stage: Stage, effect: str) -> Volume:
+    """The volume of b, from which a has founded the next generation at a person's word; a is off."""
+    a, b = stage.machines["a"], stage.machines["b"]
+    await stage.until(lambda _: holds(b, serving(stage).committed), WELL, "in step", every=INSTANT)
+    for name in "ac":
+        wipe(stage.machines[name])
+    a.exchange(b)
+    await stage.for_seconds(A_WHILE)
+    await order(stage, 2, "a", "b")
+    await cut_before(stage, a, effect)
+    return a.volume
+
+
+@pytest.mark.parametrize("effect", ["swap.in", "swap.stamp"])
+def test_who_gets_its_disk_back_in_the_swap_of_another_does_not_vote_under_that_name(effect: str) -> None:
+    async def story(stage: Stage) -> None:
+        volume, b = await guest_founder_before(stage, effect), stage.machines["b"]
+        destroy(stage, "a")
+        stage.store.cut = {"b"}
+
+        b.mount(volume)
+        await stage.for_seconds(A_WHILE)
+
+        assert volume.stamp is not None
+        assert (volume.stamp.generation, volume.stamp.name, b.process) == (2, "a", None)
+        stage.store.heal()
+        await stage.until(healthy("bc"), WELL, "both serve")
+
+    told("abc", story)
+
+
+def test_a_founder_finishes_its_swap_on_the_disk_of_another_without_the_store() -> None:
+    async def story(stage: Stage) -> None:
+        await guest_founder_before(stage, "swap.stamp")
+        stage.store.down = "503 Service Unavailable"
+
+        stage.machines["a"].power_on()
+
+        await stage.until(lambda _: any(c.leads() for c in stage.clusters.values()), WELL, "it serves")
+
+    told("abc", story)
+
+
+def test_data_without_a_stamp_that_was_frozen_and_set_aside_counts_in_the_next_recovery() -> None:
+    async def story(stage: Stage) -> None:
+        await stage.for_seconds(LONG)
+        a, b, c = await in_step(stage), stage.machines["b"], stage.machines["c"]
+        for machine in (a, b, c):
+            machine.lose_power()
+        c.volume.wipe()
+        a.garbles = True  # no snapshot of the next generation
+        assert b.volume.files is not None
+        b.volume.stamp, b.volume.files.damage = None, "walpb: crc mismatch"
+        c.ambush = lambda label: c.lose_power() if label.startswith("join") else None
+        for machine in (a, b, c):
+            machine.power_on()
+        await cut_before(stage, b, "start.stamp")
+
+        destroy(stage, "a")
+        c.ambush = None
+        for machine in (b, c):
+            machine.power_on()
+
+        await stage.until(healthy("bc"), WELL, "both serve")
+        assert (stage.judge.charters[3].by, stage.judge.charters[3].origin) == ("b", Origin.SURVIVOR)
+
+    told("abc", story, loses=True)
 
 
 def test_a_founder_that_has_lost_all_but_its_old_data_begins_from_that_again() -> None:

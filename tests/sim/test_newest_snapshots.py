@@ -6,7 +6,7 @@ import pytest
 
 from eco.core.model import Presence
 from eco.sim.stage import Stage, healthy
-from tests.sim.stories import BORN, WELL, founded, played, told, wipe
+from tests.sim.stories import BORN, LONG, WELL, destroy, founded, isolate, played, told, wipe
 
 
 def saves(stage: Stage) -> bool:
@@ -88,5 +88,28 @@ def test_a_store_that_takes_a_second_for_every_request_is_recovered_from() -> No
         for name in "ab":
             wipe(stage.machines[name])
         await stage.until(healthy("abc"), WELL, "recovered")
+
+    told("abc", story, loses=True)
+
+
+@pytest.mark.parametrize("phase", [0, 8, 16])
+def test_a_slow_listing_does_not_pass_over_the_last_snapshot_of_a_silent_machine(phase: int) -> None:
+    async def story(stage: Stage) -> None:
+        await stage.until(lambda stage: bool(stage.snapshots), WELL, "backed up")
+        await stage.for_seconds(30)
+        stage.store.listing = 20
+        isolate(stage, "b")
+        for name in "ac":
+            wipe(stage.machines[name])
+        await stage.for_seconds(LONG + phase)
+        before = set(stage.snapshots)
+
+        stage.machines["b"].stop_agent()
+        await stage.until(lambda stage: set(stage.snapshots) != before, LONG, "its last snapshot", every=0.1)
+        await stage.for_seconds(10)
+        destroy(stage, "b")
+
+        await stage.until(founded(2), WELL, "recovered")
+        assert stage.judge.charters[2].source not in before
 
     told("abc", story, loses=True)
