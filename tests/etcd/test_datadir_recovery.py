@@ -525,6 +525,18 @@ def test_the_swap_puts_the_new_data_in_and_keeps_the_old(data: EtcdDirectory) ->
     assert list((data.path / "eco" / "next").iterdir()) == []
 
 
+def test_a_swap_that_has_begun_says_whose_it_is(tmp_path: Path) -> None:
+    """It may be finished without the charter, and on another node."""
+    names = set()
+    for path in cut_everywhere(tmp_path, ready, lambda data: data.swap(replace(THEN, name="founder"))):
+        directory = EtcdDirectory(path, "a")
+        stamp = directory.look(running=False).stamp
+        names.add((stamp.swapping or stamp.side is None, stamp.name))
+        directory.close()
+
+    assert names == {(False, "a"), (True, "founder")}
+
+
 def test_a_swap_that_is_cut_anywhere_is_finished_by_the_same_call(tmp_path: Path) -> None:
     begun = set()
     for path in cut_everywhere(tmp_path, ready, lambda data: data.swap(THEN)):
