@@ -108,6 +108,7 @@ class Deeds:
             machine.disturb(verb.value)
             TO_MACHINE[verb](machine)
         if verb is Verb.TERMINATE:
+            self._order = [name for name in self._order if name not in names]
             self._regroup()
 
     def _undo(self, verb: Verb, names: tuple[str, ...]) -> None:

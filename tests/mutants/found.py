@@ -224,7 +224,7 @@ FOUND = (
     mutant(
         "found: the snapshots were listed before the last one was stored",
         "eco/agent/look.py",
-        "writers = (self.world.care.facts.saving, {(r.incarnation, r.holding, r.saving) for r in reports})",
+        "writers = self._writers(registry, peers)",
         "writers = None",
         "tests/agent/test_agent_look.py::test_a_listing_ends_when_a_peer_is_back_that_may_have_left_a_last_snapshot",
     ),

@@ -109,7 +109,7 @@ TRACES = (
         (
             Edit(
                 RESEEDING,
-                "if disk is None or disk.data is Data.ABSENT or not disk.stamped:",
+                "if disk is None or disk.data is Data.ABSENT or not (disk.stamped or view.my_charter):",
                 "if disk is None or disk.stamp.member_id not in view.recorded:",
             ),
             Edit(CLAIMS, "        or _unfrozen(view)\n", ""),
