@@ -188,7 +188,7 @@ class Cut:
             token="anew",  # noqa: S106 - etcd's cluster token is no secret
             lossy=False,
             binaries=self.binaries,
-            verified=True,
+            draft=False,
             progress=lambda *_: None,
         )
         self.seconds = time.monotonic() - began

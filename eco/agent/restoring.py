@@ -56,7 +56,7 @@ class Tools(Protocol):
         """As `eco.etcd.extract.extract`."""
 
     async def restore(self, db: Path, into: Path, job: Job, *, lossy: bool, progress: Progress) -> restore.Restored:
-        """As `eco.etcd.restore.restore`, of a database that was verified."""
+        """As `eco.etcd.restore.restore`, of a database that was verified. Below the parent of `into` it is a draft."""
 
 
 class EtcdTools(Struct, frozen=True):
@@ -88,7 +88,7 @@ class EtcdTools(Struct, frozen=True):
             lossy=lossy,
             beyond=job.beyond,
             binaries=self.binaries,
-            verified=True,
+            draft=db.is_relative_to(into.parent),
             progress=progress,
         )
 

@@ -21,7 +21,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
     from pathlib import Path
 
-__all__ = ["Database", "Passing", "check", "read"]
+__all__ = ["Database", "Passing", "check", "opened", "read"]
 
 
 def read(path: Path) -> Database:
@@ -29,7 +29,7 @@ def read(path: Path) -> Database:
 
     On the way to the last key and in the small buckets all is checked, and nothing else is looked at.
     """
-    with _opened(path) as pages:
+    with opened(path) as pages:
         return _read(pages())
 
 
@@ -39,7 +39,7 @@ def check(path: Path) -> Database:
     Some 4 microseconds a page. Raises `Corrupt` when pages are missing, used twice, or hold keys in
     a wrong order or place. Values are not looked at: etcd has no checksum of them, only a snapshot has.
     """
-    with _opened(path) as pages:
+    with opened(path) as pages:
         told, every = _read(pages()), pages()
         for name, bucket in every.buckets().items():
             for leaf in every.leaves(name, bucket):
@@ -53,14 +53,14 @@ def check(path: Path) -> Database:
 
 def _read(pages: Pages) -> Database:
     def last(bucket: bytes) -> int:
-        (leaf,) = pages.leaves(KEY, bucket, last=True)
+        leaf = pages.edge(KEY, bucket)[-1]
         return revision(leaf.keys[-1]) if leaf.keys else 0
 
     return database(pages, last)
 
 
 @contextmanager
-def _opened(path: Path) -> Iterator[Callable[[], Pages]]:
+def opened(path: Path) -> Iterator[Callable[[], Pages]]:
     """Give what makes `Pages` of the file. `Corrupt` gets its path."""
     with path.open("rb", buffering=0) as file:
         try:

@@ -37,16 +37,16 @@ _PAUSE = 0.05
 _CANNOT = {errno.EXDEV, errno.EINVAL, errno.ENOSYS, errno.EOPNOTSUPP, errno.ENOTTY, errno.EPERM}
 
 
-async def in_thread(what: str, function: Callable[..., T], *arguments: object) -> T:
+async def in_thread(what: str, function: Callable[..., T], *arguments: object, seconds: float = LONG) -> T:
     """Call a function in a thread, which has ended when this returns, however it does.
 
-    Raises `Unavailable` after `LONG` seconds, saying `what` has taken so long; what the function raises.
+    Raises `Unavailable` after `seconds`, saying `what` has taken so long; what the function raises.
     """
     thread = asyncio.ensure_future(asyncio.to_thread(function, *arguments))
     try:
-        return await asyncio.wait_for(asyncio.shield(thread), LONG)
+        return await asyncio.wait_for(asyncio.shield(thread), seconds)
     except TimeoutError:
-        raise Unavailable(f"{what} has taken {LONG:g} seconds: the disk stands still, perhaps") from None
+        raise Unavailable(f"{what} has taken {seconds:.0f} seconds: the disk stands still, perhaps") from None
     finally:
         await _end(thread)
 

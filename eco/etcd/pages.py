@@ -1,4 +1,4 @@
-"""The pages of a bbolt file: what etcd's database is made of, read and never written.
+"""The pages of a bbolt file: what etcd's database is made of.
 
 Page n lies at n times the page size. Pages 0 and 1 are meta pages; of those whose checksum is right
 the one of the higher transaction counts. It names the root page and the number of pages that this
@@ -43,6 +43,11 @@ BRANCH_ELEMENT = Struct("<IIQ")
 """Where the key begins, counted from the element; the key's size; the child's page."""
 LEAF_ELEMENT = Struct("<IIII")
 """Flags; where the key begins, counted from the element; the key's size; the value's size."""
+BUCKET = Struct("<QQ")
+"""The value of a bucket begins with its root page and a sequence, which etcd does not use."""
+IS_BUCKET = 1
+FIRST = 2
+"""The first page that is no meta page."""
 LARGEST_PAGE = 1 << 16
 DEEPEST = 32
 
@@ -50,9 +55,7 @@ _META = Struct("<IIIIQQQQQQ")
 _MAGIC, _VERSION = 0xED0CDAED, 2
 _FNV_OFFSET, _FNV_PRIME, _U64 = 0xCBF29CE484222325, 0x100000001B3, (1 << 64) - 1
 _PAGE_SIZES = tuple(1 << power for power in range(10, 17))
-_BUCKET = Struct("<QQ")
-_IS_BUCKET = 1
-_FIRST = 2
+_META_PAGE, _NO_FREELIST = 4, _U64
 _LONGEST_KEYS, _LONGEST_RUN, _ROOM = 1 << 20, 1 << 20, 4 << 20
 
 Fetch: TypeAlias = Callable[[int, int, int], bytes]
@@ -85,7 +88,7 @@ def newest(head: bytes) -> Meta:
     best = max(found, key=lambda meta: meta.transaction)
     if best.page_size not in _PAGE_SIZES:
         raise Corrupt(f"its pages claim to be of {best.page_size} bytes")
-    if not _FIRST <= best.root < best.pages:
+    if not FIRST <= best.root < best.pages:
         raise Corrupt(f"its root is page {best.root} of {best.pages}")
     return best
 
@@ -100,6 +103,13 @@ def _meta(head: bytes, page: int) -> Meta | None:
     if (magic, version, checksum) != (_MAGIC, _VERSION, _fnv(raw[:-8])):
         return None
     return Meta(page_size, root, pages, transaction)
+
+
+def meta_page(meta: Meta) -> bytes:
+    """The page that says so, and that free pages are not listed. Its number is that of the transaction modulo two."""
+    raw = _META.pack(_MAGIC, _VERSION, meta.page_size, 0, meta.root, 0, _NO_FREELIST, meta.pages, meta.transaction, 0)
+    page = HEAD.pack(meta.transaction % 2, _META_PAGE, 0, 0) + raw[:-8] + _fnv(raw[:-8]).to_bytes(8, "little")
+    return page.ljust(meta.page_size, b"\0")
 
 
 def _fnv(raw: bytes) -> int:
@@ -167,26 +177,40 @@ class Pages:
     """A database that `fetch` gives the pages of. Each page can be visited once: it is claimed then."""
 
     def __init__(self, meta: Meta, fetch: Fetch) -> None:
-        self._meta = meta
+        self.meta = meta
         self._fetch = fetch
         self._claimed = mmap(-1, meta.pages)  # zeros that take no memory before they are touched
 
     def buckets(self) -> dict[bytes, bytes]:
         """Read the root bucket: name and value of every bucket. Raises `Corrupt`."""
         found = {}
-        for where, name, value, is_bucket in _few(self._tree(self._meta.root)):
-            if not is_bucket or len(value) < _BUCKET.size:
+        for where, name, value, is_bucket in _few(visited for visited in self._tree(self.meta.root) if visited.is_leaf):
+            if not is_bucket or len(value) < BUCKET.size:
                 raise Corrupt(f"{where} holds {printed(name)}, which is no bucket")
             found[name] = value
         return found
 
-    def leaves(self, name: bytes, bucket: bytes, *, last: bool = False) -> Iterator[Node]:
-        """Visit the leaves of a bucket in order, or the `last` alone, by its name and value. Raises `Corrupt`."""
-        root, _ = _BUCKET.unpack_from(bucket)
+    def leaves(self, name: bytes, bucket: bytes) -> Iterator[Node]:
+        """Visit the leaves of a bucket in order, by its name and value. Raises `Corrupt`."""
+        return (visited for visited in self._nodes(name, bucket) if visited.is_leaf)
+
+    def edge(self, name: bytes, bucket: bytes) -> list[Node]:
+        """Visit the pages from the root of a bucket to its last leaf. Raises `Corrupt`."""
+        return list(self._nodes(name, bucket, last=True))
+
+    def items(self, name: bytes, bucket: bytes) -> Iterator[tuple[bytes, bytes]]:
+        """Give (key, value) of all that a small bucket holds, in order. Raises `Corrupt`."""
+        for where, key, value, is_bucket in _few(self.leaves(name, bucket)):
+            if is_bucket:
+                raise Corrupt(f"{where} holds a bucket, {printed(key)}")
+            yield key, value
+
+    def _nodes(self, name: bytes, bucket: bytes, *, last: bool = False) -> Iterator[Node]:
+        root, _ = BUCKET.unpack_from(bucket)
         if root:
             yield from self._tree(root, last=last)
             return
-        page = bucket[_BUCKET.size :]
+        page = bucket[BUCKET.size :]
         where = f"the page in bucket {printed(name)}"
         if len(page) < HEAD.size:
             raise Corrupt(f"{where} is cut short")
@@ -196,15 +220,8 @@ class Pages:
         inline.check(b"", None)
         yield inline
 
-    def items(self, name: bytes, bucket: bytes) -> Iterator[tuple[bytes, bytes]]:
-        """Give (key, value) of all that a small bucket holds, in order. Raises `Corrupt`."""
-        for where, key, value, is_bucket in _few(self.leaves(name, bucket)):
-            if is_bucket:
-                raise Corrupt(f"{where} holds a bucket, {printed(key)}")
-            yield key, value
-
     def _tree(self, root: int, *, last: bool = False) -> Iterator[Node]:
-        """Visit the leaves below page `root` in order, or the last alone, checking what is passed. Raises `Corrupt`."""
+        """Visit and check the pages from `root` on, parents first; or those on the way to the `last` leaf alone."""
         stack: list[tuple[int, bytes, bytes | None, int]] = [(root, b"", None, 1)]
         while stack:
             number, low, high, depth = stack.pop()
@@ -216,25 +233,24 @@ class Pages:
                 keys = visited.keys
                 below = list(zip(visited.tags, keys, [*keys[1:], high], repeat(depth + 1), strict=False))
                 stack.extend(below[-1:] if last else reversed(below))
-            elif visited.keys or depth == 1:
-                yield visited
-            else:
+            elif not visited.keys and depth > 1:
                 raise Corrupt(f"{visited.where} holds nothing")
+            yield visited
 
     def _node(self, number: int) -> Node:
-        if not _FIRST <= number < self._meta.pages:
-            raise Corrupt(f"page {number} is spoken of, but there are {self._meta.pages}")
-        first = self._fetch(number, 0, self._meta.page_size)
+        if not FIRST <= number < self.meta.pages:
+            raise Corrupt(f"page {number} is spoken of, but there are {self.meta.pages}")
+        first = self._fetch(number, 0, self.meta.page_size)
         itself, _, _, further = HEAD.unpack_from(first)
         if itself != number:
             raise Corrupt(f"where page {number} should be there is something else")
         end = number + further + 1
-        if end > self._meta.pages or further > _LONGEST_RUN:
-            raise Corrupt(f"page {number} claims to span {further} more, but there are {self._meta.pages}")
+        if end > self.meta.pages or further > _LONGEST_RUN:
+            raise Corrupt(f"page {number} claims to span {further} more, but there are {self.meta.pages}")
         if self._claimed.find(b"\1", number, end) >= 0:
             raise Corrupt(f"page {number} is used twice")
         self._claimed[number:end] = b"\1" * (end - number)
-        return node(f"page {number}", first, (further + 1) * self._meta.page_size, partial(self._fetch, number))
+        return node(f"page {number}", first, (further + 1) * self.meta.page_size, partial(self._fetch, number))
 
 
 def _few(leaves: Iterable[Node]) -> Iterator[tuple[str, bytes, bytes, bool]]:
@@ -245,7 +261,7 @@ def _few(leaves: Iterable[Node]) -> Iterator[tuple[str, bytes, bytes, bool]]:
             room -= len(key) + size + ELEMENT
             if room < 0:
                 raise Corrupt(f"{leaf.where} holds more than etcd keeps there")
-            yield leaf.where, key, leaf.fetch(begin, size), bool(flags & _IS_BUCKET)
+            yield leaf.where, key, leaf.fetch(begin, size), bool(flags & IS_BUCKET)
 
 
 def printed(name: bytes) -> str:

@@ -5,8 +5,10 @@ leases, users and alarms, and makes log and membership anew. The result is what 
 its log bears the ids that were computed beforehand and its database opens.
 
 A restore that may have lost writes raises the revision and marks everything before as compacted, so
-that no client sees a revision come back with other content, and every watch is told. The tool copies
-the database: in the kernel, and sharing the bytes where the filesystem can.
+that no client sees a revision come back with other content, and every watch is told.
+
+The tool is given an excerpt (`eco.etcd.grafting`), so that the database is written once. Meanwhile every page of it
+is checked, and the disk takes it.
 """
 
 from __future__ import annotations
@@ -14,15 +16,15 @@ from __future__ import annotations
 import asyncio
 import logging
 import shutil
-from contextlib import suppress
+from functools import partial
 from typing import TYPE_CHECKING
 
 from msgspec import Struct
 
-from eco.core.model import DATABASE, MEMBER, Exit
+from eco.core.model import DATABASE, MEMBER
 from eco.errors import Corrupt, Unavailable
-from eco.etcd import bolt, ids, wal
-from eco.etcd.copies import in_thread
+from eco.etcd import bolt, grafting, ids, wal
+from eco.etcd.copies import LONG, copy, in_thread
 from eco.etcd.durable import Durable, explained, flush
 from eco.etcd.leashed import end, leashed
 
@@ -40,10 +42,6 @@ BUMP = 1_000_000_000
 SLOWEST = 4 << 20
 """Bytes a second below which the disk counts as stuck."""
 
-_LEAST = 120.0
-_PAUSE = 0.05
-_PANIC = 2
-_HASH = ("sha256", "missing hash")
 _UNKNOWN_BUMP = "unknown flag: --bump-revision"
 
 _logger = logging.getLogger(__name__)
@@ -75,48 +73,59 @@ async def restore(  # noqa: PLR0913 - whose data it becomes has that many parts
     token: str,
     lossy: bool,
     binaries: Binaries,
-    verified: bool,
+    draft: bool,
     progress: Callable[[str, float], None],
     beyond: int = 0,
     on_effect: Callable[[str], None] = lambda _: None,
 ) -> Restored:
-    """Make `into/member` of a database or snapshot; what is in `into` is removed first, so `db` lies elsewhere.
+    """Make `into/member` of a database; what is in `into` is removed first, so `db` lies elsewhere.
 
-    The one member is called `name`, has `peer_url` and the ids that follow from it and `token`.
-    `verified`: the trailing hash was checked already, or there is none, as in a member's own database.
+    A snapshot's hash is the business of whoever fetches it. The one member is called `name`, has `peer_url`
+    and the ids that follow from it and `token`.
+    `draft`: the file, on the filesystem of `into`, is used up; any other is only read.
     `lossy`: the revision is raised by `BUMP`, from that of the database or from `beyond`, whichever is
     higher: the highest one that clients of the cluster may have seen, in whatever generation.
     `into/member` is there, whole and on the disk, or it is not there.
-    `progress` is told a stage ("restore", "sync", "check") and the share of it that is done.
+    `progress` is told a stage ("copy", "restore") and the share of it that is done.
 
     Raises `Corrupt` when the database is not one, and `Unavailable` when the tool, the disk or time is
     in the way.
     """
-    durable, tool = Durable(on_effect), _tool(binaries)
+    durable, order = Durable(on_effect), _Order(_tool(binaries), into)
     await in_thread("clearing", durable.clear, "restore", into)
-    before, size = await in_thread("reading the database", _before, db)
-    order = _Order(tool, db, into, size, progress)
+    before, size = await in_thread("reading the database", _before, db, order.excerpt)
+    if not draft:
+        await copy([(db, into / "db")], partial(progress, "copy"))
+        db = into / "db"
     identity = (
         *(f"--name={name}", f"--initial-cluster={name}={peer_url}", f"--initial-cluster-token={token}"),
         f"--initial-advertise-peer-urls={peer_url}",
-        *(["--skip-hash-check"] if verified else []),
     )
+    progress("restore", 0.0)
     on_effect("restore.run")
-    bumped = await order.run(identity, by=BUMP + max(0, beyond - before.revision) if lossy else 0)
-    progress("check", 0.0)
+    try:
+        async with asyncio.TaskGroup() as group:
+            ran = group.create_task(order.run(identity, by=BUMP + max(0, beyond - before.revision) if lossy else 0))
+            for what, work in (("checking", _check), ("flushing", _flush)):
+                group.create_task(in_thread(what, work, db, seconds=LONG + size / SLOWEST))
+    except ExceptionGroup as faults:
+        raise faults.exceptions[0] from None
+    bumped = ran.result()
     member_id = ids.founder_id([peer_url], token)
-    after = await in_thread("checking", _checked, into / "data" / "member", member_id)
-    progress("sync", 0.0)
-    await in_thread("flushing", _finish, durable, into)
-    progress("sync", 1.0)
+    try:
+        after = await in_thread("grafting", _grafted, db, order.member, member_id)
+    except Corrupt as fault:  # of a database that was sound a moment ago: no reason to take an older one
+        raise Unavailable(f"{order.tool} has not made what it should: {fault}") from fault
+    await in_thread("flushing", _finish, durable, order)
+    progress("restore", 1.0)
     restored = Restored(
-        member=into / "member",
+        member=into / MEMBER,
         cluster_id=ids.cluster_id([member_id]),
         member_id=member_id,
         revision=after.revision,
         bumped=bumped,
         alarms=after.alarms,
-        because=_sentence(before, after, tool, lossy=lossy, bumped=bumped),
+        because=_sentence(before, after, order.tool, lossy=lossy, bumped=bumped),
     )
     level = logging.WARNING if lossy else logging.INFO
     _logger.log(level, "%s: %s", restored.member, restored.because, extra={"event": "restore"})
@@ -133,13 +142,20 @@ def _tool(binaries: Binaries) -> Path:
 
 
 class _Order(Struct, frozen=True):
-    """What the tool is to work on: a database of `size` bytes, a directory."""
+    """The tool, and the directory that it works in."""
 
     tool: Path
-    db: Path
     into: Path
-    size: int
-    progress: Callable[[str, float], None]
+
+    @property
+    def excerpt(self) -> Path:
+        """What it is given."""
+        return self.into / "excerpt"
+
+    @property
+    def member(self) -> Path:
+        """What it makes of that."""
+        return self.into / "data" / MEMBER
 
     @property
     def log(self) -> Path:
@@ -147,58 +163,26 @@ class _Order(Struct, frozen=True):
 
     async def run(self, identity: Sequence[str], *, by: int) -> bool:
         """Run the tool; gives whether it raised the revision, if it is to be raised `by` any. One that is too old to
-        know how does the rest."""
+        know how does the rest. Raises `Unavailable`: what it fails at says nothing about the database."""
         bump = (f"--bump-revision={by}", "--mark-compacted") if by else ()
         code = await self.ran(*identity, *bump)
         if code and bump and _UNKNOWN_BUMP in self.text():
             bump = ()
             code = await self.ran(*identity)
         if code:
-            raise self.fault(code)
+            _, said = end(code, self.log)
+            lines = [line.removeprefix("Error: ") for line in self.text().splitlines() if line.startswith("Error: ")]
+            raise Unavailable(f"{self.tool} cannot restore into {self.into}: {lines[-1] if lines else said}")
         return bool(bump)
 
     async def ran(self, *flags: str) -> int:
         """Run the tool to its end, and give its exit status."""
-        loop = asyncio.get_running_loop()
-        deadline = loop.time() + _LEAST + self.size / SLOWEST
-        async with leashed(self.words(flags), place=self.into, log=self.log) as process:
-            ended = asyncio.ensure_future(process.wait())
-            while not ended.done():
-                if loop.time() > deadline:
-                    raise Unavailable(f"{self.tool} has not restored {self.db} in time: the disk stands still, perhaps")
-                self.progress("restore", self.share())
-                await in_thread("flushing", self.flush)
-                await asyncio.wait([ended], timeout=_PAUSE)
-        return ended.result()
-
-    def words(self, flags: Sequence[str]) -> tuple[str, ...]:
-        """The command line."""
-        data = (self.into / "data").absolute()
-        return (str(self.tool), "snapshot", "restore", str(self.db.absolute()), f"--data-dir={data}", *flags)
-
-    @property
-    def copied(self) -> Path:
-        """The tool's copy of the database, once there is one."""
-        return self.into / "data" / MEMBER / DATABASE
-
-    def share(self) -> float:
-        """How much of the database is copied."""
-        return min(1.0, self.copied.stat().st_size / max(1, self.size)) if self.copied.exists() else 0.0
-
-    def flush(self) -> None:
-        """Have the disk write what is copied while the rest is: the tool itself flushes at the end, all at once."""
-        with explained(self.copied), suppress(FileNotFoundError), self.copied.open("rb") as file:
-            flush(file.fileno())
-
-    def fault(self, code: int) -> Corrupt | Unavailable:
-        """Why the tool failed: for the data, or for anything else."""
-        exit_, said = end(code, self.log)
-        lines = [line.removeprefix("Error: ") for line in self.text().splitlines() if line.startswith("Error: ")]
-        sentence = f"{self.tool} cannot restore {self.db}: {lines[-1] if lines else said}"
-        hashed = any(word in line for line in lines for word in _HASH)
-        if exit_ not in {Exit.DISK, Exit.IO_ERROR} and (exit_ is Exit.DAMAGED or code == _PANIC or hashed):
-            return Corrupt(sentence)
-        return Unavailable(sentence)
+        words = (str(self.tool), "snapshot", "restore", self.excerpt.name, "--skip-hash-check", "--data-dir=data")
+        try:
+            async with leashed((*words, *flags), place=self.into, log=self.log) as process, asyncio.timeout(LONG):
+                return await process.wait()
+        except TimeoutError:
+            raise Unavailable(f"{self.tool} has taken {LONG:g} seconds: the disk stands still, perhaps") from None
 
     def text(self) -> str:
         """What the tool has said."""
@@ -206,32 +190,48 @@ class _Order(Struct, frozen=True):
             return self.log.read_text(errors="replace")
 
 
-def _before(db: Path) -> tuple[Database, int]:
+def _before(db: Path, excerpt: Path) -> tuple[Database, int]:
+    """What the database says and its size; its excerpt is written."""
     with explained(db):
-        return bolt.read(db), db.stat().st_size
+        told = bolt.read(db)
+        grafting.excerpt(db, excerpt)
+        return told, db.stat().st_size
 
 
-def _checked(member: Path, member_id: Id) -> Database:
-    """See that the directory is the one-member cluster that was asked for. Raises `Corrupt`."""
+def _check(db: Path) -> None:
+    """etcd would end over a damaged page at its start: after the founding, when no other source can be taken."""
+    with explained(db):
+        bolt.check(db)
+
+
+def _flush(db: Path) -> None:
+    with explained(db), db.open("rb") as file:
+        flush(file.fileno())
+
+
+def _grafted(db: Path, member: Path, member_id: Id) -> Database:
+    """Put the database in the place of its excerpt, and see that this is the cluster that was asked for."""
     with explained(member):
         log = wal.read(member / "wal")
-        database = bolt.read(member / DATABASE)
-    if log.damage:
-        raise Corrupt(f"what was restored has no sound log: {log.damage}")
-    if (log.member_id, log.cluster_id) != (member_id, ids.cluster_id([member_id])):
-        raise Corrupt(
-            f"what was restored is member {log.member_id} of cluster {log.cluster_id}, which nobody asked for"
-        )
-    return database
+        if log.damage:
+            raise Corrupt(f"what was restored has no sound log: {log.damage}")
+        if (log.member_id, log.cluster_id) != (member_id, ids.cluster_id([member_id])):
+            raise Corrupt(
+                f"what was restored is member {log.member_id} of cluster {log.cluster_id}, which nobody asked for"
+            )
+        grafting.graft(member / DATABASE, db)
+        db.replace(member / DATABASE)
+        return bolt.read(member / DATABASE)
 
 
-def _finish(durable: Durable, into: Path) -> None:
+def _finish(durable: Durable, order: _Order) -> None:
     """Have all of it on the disk, then in its place."""
-    durable.settle("restore", into)
-    durable.rename("restore.done", into / "data" / "member", into / "member")
-    with explained(into):
-        shutil.rmtree(into / "data")
-        (into / "restore.log").unlink()
+    with explained(order.into):
+        order.excerpt.unlink()
+        order.log.unlink()
+        durable.settle("restore", order.into)
+        durable.rename("restore.done", order.member, order.into / MEMBER)
+        shutil.rmtree(order.member.parent)
 
 
 def _sentence(before: Database, after: Database, tool: Path, *, lossy: bool, bumped: bool) -> str:

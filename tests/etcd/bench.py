@@ -44,7 +44,7 @@ class Bench:
         server: Server,
         *,
         lossy: bool = False,
-        verified: bool = False,
+        draft: bool = False,
         beyond: int = 0,
         on_effect: Callable[[str], None] = lambda _: None,
     ) -> Restored:
@@ -55,7 +55,7 @@ class Bench:
             token="tests",  # noqa: S106 - etcd's cluster token is no secret
             lossy=lossy,
             binaries=self.binaries,
-            verified=verified,
+            draft=draft,
             progress=lambda *_: None,
             beyond=beyond,
             on_effect=on_effect,

@@ -50,7 +50,7 @@ class Bench(bench.Bench):
     async def revived(self, db: Path) -> Server:
         """A one-member cluster made of a database, running."""
         server = self.fresh()
-        await self.restore(db, server, verified=True)
+        await self.restore(db, server)
         server.start()
         await server.served(self.client)
         return server

@@ -13,6 +13,7 @@ from eco.errors import Corrupt, Unavailable
 from eco.etcd import bolt, ids, install
 from eco.etcd.restore import BUMP
 from tests.etcd import bench
+from tests.etcd.bbolt import File, elsewhere, facts, inline, revision
 from tests.etcd.servers import Server, founders, output, serving, until
 from tests.etcd.stored import fingerprint
 
@@ -104,23 +105,21 @@ async def test_a_members_own_database_needs_no_hash(bench: Bench) -> None:
         other.process.terminate()
         other.ended(10)
     db, server = other.directory / "member" / "snap" / "db", bench.fresh()
-    with pytest.raises(Corrupt, match="hash"):
-        await bench.restore(db, server)
 
-    await bench.restore(db, server, verified=True)
+    await bench.restore(db, server)
 
     async with serving([server], bench.client):
         assert set(await bench.stored.everything(server)) == {*KEYS, "leased"}
 
 
-async def test_a_snapshot_with_a_flipped_bit_is_corrupt(each: Bench) -> None:
-    db, server = await each.snapshot(), each.fresh()
-    raw = bytearray(db.read_bytes())
-    raw[raw.rindex(b"key/7")] ^= 1
-    db.write_bytes(raw)
+async def test_a_damaged_page_beside_the_way_to_the_last_key_is_found(bench: Bench) -> None:
+    file, server = File(), bench.fresh()
+    leaves = [(revision(main), file.put_leaf([(revision(main), b"")])) for main in (2, 3)]
+    file.put_root({b"key": elsewhere(file.put_branch(leaves)), b"meta": inline(facts())})
+    file.pages[leaves[0][1]] = b""
 
-    with pytest.raises(Corrupt, match=r"sha256"):
-        await each.restore(db, server)
+    with pytest.raises(Corrupt, match="where page 2 should be"):
+        await bench.restore(file.save(bench.home / "db"), server)
 
     assert not (server.directory / "member").exists()
 
@@ -131,7 +130,7 @@ async def test_what_is_no_database_is_corrupt(content: bytes, bench: Bench) -> N
     db.write_bytes(content)
 
     with pytest.raises(Corrupt, match=str(db)):
-        await bench.restore(db, bench.fresh(), verified=True)
+        await bench.restore(db, bench.fresh())
 
 
 async def test_the_snapshot_itself_is_only_read(bench: Bench) -> None:
@@ -162,7 +161,7 @@ async def test_alarms_come_along_and_are_told(bench: Bench) -> None:
         other.process.terminate()
         other.ended(10)
 
-    restored = await bench.restore(other.directory / "member" / "snap" / "db", bench.fresh(), verified=True)
+    restored = await bench.restore(other.directory / "member" / "snap" / "db", bench.fresh())
 
     assert [kind for _, kind in restored.alarms] == ["NOSPACE"]
 
@@ -207,7 +206,9 @@ async def test_without_a_tool_nothing_is_restored_and_it_is_said_what_to_install
         await bench.restore(db, bench.fresh())
 
 
-@pytest.mark.parametrize("program", ["exit 1", "kill -9 $$", "echo no space left on device >&2; exit 1", "sleep 0"])
+@pytest.mark.parametrize(
+    "program", ["exit 1", "exit 2", "kill -9 $$", "echo no space left on device >&2; exit 1", "sleep 0"]
+)
 async def test_a_tool_that_fails_says_nothing_about_the_snapshot(program: str, bench: Bench) -> None:
     db, server = await bench.snapshot(), bench.fresh()
     tool = bench.home / "etcdutl"
@@ -228,7 +229,7 @@ async def test_a_tool_that_makes_another_cluster_is_found_out(bench: Bench) -> N
     db, server = await bench.snapshot(), bench.fresh()
     bench.binaries = replace(bench.binaries, etcdutl=tool)
 
-    with pytest.raises(Corrupt, match="which nobody asked for"):
+    with pytest.raises(Unavailable, match="which nobody asked for"):
         await bench.restore(db, server)
 
     assert not (server.directory / "member").exists()

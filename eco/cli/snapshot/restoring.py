@@ -94,7 +94,7 @@ async def to_directory(  # noqa: PLR0913 -- a restore has that many parts
             token=identity.token,
             lossy=bump,
             binaries=binaries,
-            verified=True,
+            draft=True,
             progress=staged(bar),
         )
         Durable().rename("restore", data, to)
