@@ -40,6 +40,7 @@ from eco.core.schedule import (
     reaches,
     since,
 )
+from eco.core.survivors import own
 from eco.core.view import View, view_of
 from eco.errors import Bug, Corrupt, EcoError, Refused, Unavailable
 from eco.status.asked import SnapshotOutcome
@@ -127,7 +128,7 @@ class Backups:
         self._failed_at, self._not_before, self._failed_saving = 0.0, 0.0, False
         self._untidy, self._short = "", 0
         self._receipts = Receipts()
-        self._wanted, self._standing = False, ""
+        self._wanted, self._standing, self._abroad = False, "", False
         self._doubted: frozenset[Id] = frozenset()
         self._doubted_at: float | None = None
         self.passed = 0, 0
@@ -140,6 +141,8 @@ class Backups:
         stands, for who asks one that takes none."""
         self._wanted, self._standing = wanted, standing
         view = self._last = view_of(o)
+        unknown = view.registry is None or view.group is None
+        self._abroad = view.abroad or view.rival != "" or (self._abroad and unknown)
         if view.serving and (self._begun is None or self._begun[0] != view.generation):
             self._begun = (view.generation, self._now())
             self._checked = None
@@ -188,13 +191,14 @@ class Backups:
         return min(max(wait, 0.5), WATCHED) if self.schedule.on else None
 
     def _view(self) -> View | None:
-        """The last look, if this node serves a registered generation and was not told to end."""
+        """The last look, if this node serves a generation that is registered in this store, and was not told to end."""
         view = self._last
         if (
             view is None
             or self.world.now() - view.o.now > STALE
             or (_ends(view.o) and not self._wanted)
             or view.unshared
+            or self._abroad
         ):
             return None
         registered = view.generation > 0 and view.disk is not None and view.disk.stamp.registry_id != ""
@@ -356,6 +360,8 @@ class Backups:
         `o` is the last look before it was stopped. Gives the sentence of what came of it. Raises `Unavailable`,
         `Refused`, `Corrupt`.
         """
+        if self._abroad:
+            raise Refused("the store is another cluster's: give this node its own")
         said = await self._left(o, member / DATABASE)
         try:
             whole = await self.world.restoring.whole()
@@ -469,9 +475,10 @@ class Backups:
     async def _list(self) -> None:
         try:
             async with asyncio.timeout(LOOK):
-                self._listed = await self.world.archive.look()
+                listed = await self.world.archive.look()
         except TimeoutError:
             raise Unavailable(f"the store did not list its snapshots within {LOOK:.0f} s") from None
+        self._listed = own(listed, self._last) if self._last is not None else listed
         self._listed_at = self.world.now()
 
     def _newest(self, view: View) -> Snapshot | None:

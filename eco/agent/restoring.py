@@ -218,13 +218,14 @@ class Restoring:
         await in_thread("flushing", self._seal, place, made.member, restored)
 
     def _check_space(self, place: Path, job: Job) -> None:
-        """Refuse what would fill the disk: the database lies there twice, and the log once. Raises `Unavailable`."""
+        """Refuse what would fill the disk: the database lies there once. A log lies there, too, and the database
+        grows by it. Raises `Unavailable`."""
         if isinstance(job.source, Snapshot):
             size, log = job.source.raw_size or job.source.stored_size, 0
         else:
             wal = (job.source / "wal").glob("*.wal")
             size, log = _size(job.source / DATABASE), sum(_size(path) for path in wal)
-        needed, free = 2 * size + log + SLACK, self._data.free()
+        needed, free = size + 2 * log + SLACK, self._data.free()
         if free < needed:
             taken = f"to restore {_mib(size)} takes {_mib(needed)}"
             raise Unavailable(f"the disk of {place} has {_mib(free)} free, and {taken}: free some space")

@@ -128,9 +128,14 @@ def _answering(view: View) -> str:
 
 
 def _unheard(view: View, memory: Memory, policy: Policy) -> str:
-    """A listed instance that does not report may hold a learner's log: it is given some time."""
-    silent = strangers(view)
-    left = policy.leaderless + policy.gather_patience - leaderless(view, memory)
+    """A listed instance that does not report may hold a learner's log: it is given some time. One that was seen to be
+    a learner is awaited as a voter is, unless the frozen logs prove that it has nothing more."""
+    silent, waited = strangers(view), leaderless(view, memory)
+    learners = [name for name in silent if name in memory.last_learners]
+    if learners and not lossless(view) and (policy.recovery_waits or waited < policy.recovery_patience):
+        way_out = f"or say that it is lost: eco recover --lost {learners[0]}"
+        return f"awaiting {listed(learners)}, whose log may be the longest, as it was a learner; {way_out}"
+    left = policy.leaderless + policy.gather_patience - waited
     return f"awaiting {listed(silent)}, which may hold data, for {left:.0f} s more" if silent and left > 0 else ""
 
 

@@ -78,6 +78,8 @@ class Memory(Struct, frozen=True):
     """When the registry could last be asked."""
     witnessed: bool = False
     """A quorum was seen to serve, and all has been watched since: no newer generation can have come and gone."""
+    last_learners: tuple[str, ...] = ()
+    """The names of the learners when a quorum was last seen to serve."""
     rival: str = ""
     """What the registry said of another cluster with the number of my data, when it could last be asked."""
     leader_agent_silent_since: float | None = None

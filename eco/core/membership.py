@@ -97,10 +97,12 @@ def _carry_out(view: View, change: Change | None) -> Step | None:
 
 
 def _refresh(view: View, records: tuple[Voter, ...], seq: int) -> WriteRoster | None:
-    """A roster with the same voters, when what is recorded of one of them has become better."""
+    """A roster of etcd's voters, when a record of one has become better, or a person has added or removed one."""
     if view.charter is None:
         return None
     outdated = [v.name for v in records if view.recorded.get(v.member_id) != v]
+    ids = {v.member_id for v in records}
+    outdated += [v.name for voters in view.voter_sets[-1:] for v in voters if v.member_id not in ids]
     if not outdated:
         return None
     return WriteRoster(view.charter.number, seq, records, f"what is recorded of {listed(outdated)} has changed")

@@ -26,6 +26,7 @@ from eco.core.seeding import excused, present
 from eco.core.sight import Known
 from eco.core.steps import Forfeit
 from eco.core.survivors import (
+    archive_of,
     beyond,
     breach,
     data_sets,
@@ -267,7 +268,7 @@ def _unproven_wipe(view: View, voter: Voter) -> bool:
 
 def _outranked(view: View, side: Side) -> str:
     """I1: nothing that can be read reaches further than what the side directory was made from."""
-    told = view.o.archive.value.snapshots if isinstance(view.o.archive, Known) else ()
+    told = archive.snapshots if (archive := archive_of(view)) is not None else ()
     logs = data_sets(view)
     order = ordered(view)
     behind = [s for s in told if order and s.key == order.snapshot and any(beyond(log, s) for log in logs)]

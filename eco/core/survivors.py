@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
 
-from eco.core.model import MEMBER, Data, DataSet, Holding, Medium, Presence, Snapshot
+from eco.core.model import MEMBER, Data, DataSet, Holding, Medium, Presence, Snapshot, Verdict
 from eco.core.quorum import broken_by, majority
 from eco.core.seeding import excused, listed
 from eco.core.sight import Known
@@ -280,8 +280,25 @@ def highest_revision(view: View) -> int:
 
 
 def archive_of(view: View) -> ArchiveView | None:
-    """The snapshots, None while they are not known."""
-    return view.o.archive.value if isinstance(view.o.archive, Known) else None
+    """The snapshots of this cluster, None while they are not known."""
+    return own(view.o.archive.value, view) if isinstance(view.o.archive, Known) else None
+
+
+def own(archive: ArchiveView, view: View) -> ArchiveView:
+    """Without the snapshots of a cluster that was pointed at this store by mistake: their terms and indices compare
+    with none of ours. What was there before the first founding counts, and so does what a person has chosen."""
+    registry = view.registry
+    founded = [c for c in registry.charters if c.verdict is Verdict.FOUNDS] if registry is not None else []
+    if registry is None or not registry.registry_id or not founded:
+        return archive
+    chosen = {order.snapshot for order in registry.orders} | {charter.source for charter in founded}
+    clusters, first = {charter.cluster_id for charter in founded}, min(charter.number for charter in founded)
+
+    def counts(s: Snapshot) -> bool:
+        ours = s.registry_id in ("", registry.registry_id) or s.cluster_id in clusters
+        return ours or s.generation < first or s.key in chosen
+
+    return replace(archive, snapshots=tuple(filter(counts, archive.snapshots)))
 
 
 def generation_told(view: View) -> int:

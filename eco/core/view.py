@@ -337,6 +337,12 @@ class View:
         owner, identity = self.registry.owner if self.registry else "", self.group.identity if self.group else ""
         return "" not in (owner, identity) and owner != identity
 
+    @property
+    def abroad(self) -> bool:
+        """The store is known to be another cluster's than that of my data: nothing of mine belongs there."""
+        theirs = self.registry.registry_id if self.registry is not None else ""
+        return self.foreign or theirs not in ("", self.my_registry)
+
     @cached_property
     def at_home(self) -> bool:
         """The registry is the one that my data names."""

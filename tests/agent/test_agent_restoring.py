@@ -139,7 +139,7 @@ async def test_a_disk_without_the_room_is_said_so_before_anything_is_written(sit
     await a.restoring.begin(job(a, of=huge))
     work = await idle(a)
 
-    assert "MiB free, and to restore 1,099,511,627,776 MiB takes 2,199,023,255,680 MiB: free some space" in work.failed
+    assert "MiB free, and to restore 1,099,511,627,776 MiB takes 1,099,511,627,904 MiB: free some space" in work.failed
     assert a.archive.fetched == []
 
 

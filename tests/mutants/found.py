@@ -12,6 +12,8 @@ ODD = "tests/sim/test_data_that_differs.py::test_leadership_is_not_handed_to_the
 ORDINARY = "tests/sim/test_ordinary_life.py::test_"
 NEWEST = "tests/sim/test_newest_snapshots.py::test_"
 BIRTHS = "tests/sim/test_traces_of_births.py::test_"
+ABROAD = "tests/sim/test_another_clusters_store.py::test_"
+UNRECORDED = "tests/sim/test_members_off_the_record.py::test_"
 
 NEVER_SERVED = (
     Edit("eco/core/seeding.py", "quorate = len(begun) >= majority(len(charter.founders))", "quorate = False"),
@@ -20,6 +22,48 @@ NEVER_SERVED = (
 """Choice and vetting both take a generation without a sign of life for one that died at once."""
 
 FOUND = (
+    mutant(
+        "found: snapshots are taken into another cluster's store",
+        "eco/agent/backup.py",
+        "or self._abroad\n",
+        "\n",
+        f"{ABROAD}it_leaves_neither_a_snapshot_nor_a_sign_of_life_there",
+    ),
+    mutant(
+        "found: the final snapshot goes into another cluster's store",
+        "eco/agent/backup.py",
+        "if self._abroad:",
+        "if False:",
+        f"{ABROAD}it_leaves_neither_a_snapshot_nor_a_sign_of_life_there",
+    ),
+    mutant(
+        "found: a sign of life is written into another cluster's store",
+        "eco/agent/chores.py",
+        " or view.abroad:",
+        ":",
+        f"{ABROAD}it_leaves_neither_a_snapshot_nor_a_sign_of_life_there",
+    ),
+    mutant(
+        "found: another cluster's snapshot outranks a survivor",
+        "eco/core/survivors.py",
+        "return ours or s.generation < first or s.key in chosen",
+        "return True",
+        f"{ABROAD}its_snapshots_are_neither_restored_over_a_survivor_nor_deleted",
+    ),
+    mutant(
+        "found: a voter that was removed by hand stays on record",
+        "eco/core/membership.py",
+        "for v in voters if v.member_id not in ids]",
+        "for v in voters if False]",
+        f"{UNRECORDED}voters_that_were_removed_by_hand_are_no_lost_majority",
+    ),
+    mutant(
+        "found: a silent learner is not awaited",
+        "eco/core/claims.py",
+        "if name in memory.last_learners]",
+        "if False]",
+        f"{UNRECORDED}a_learner_that_reboots_is_awaited_where_the_logs_prove_nothing",
+    ),
     mutant(
         "found: a comparison outlives the leadership in which it was made",
         "eco/agent/comparing.py",

@@ -1,0 +1,99 @@
+"""A staging cluster is pointed at production's store by mistake, says ALIEN, and is put right."""
+
+from __future__ import annotations
+
+import json
+from typing import TYPE_CHECKING
+
+import pytest
+
+from eco.core.decision import Situation
+from eco.sim.stage import Provider, Stage
+from eco.sim.store import Objects
+from tests.sim.stories import INSTANT, SEED, WELL, destroy, founded, holds, played, sign_of_life
+
+if TYPE_CHECKING:
+    from eco.sim.machine import Machine
+
+
+def two_clusters() -> tuple[Stage, Objects]:
+    """The stage, on which two clusters serve by right, and the store of the second."""
+    stage = Stage(SEED, "abc", snapshots_every=60.0)
+    stage.judge.obeying = True
+    return stage, Objects(stage.rng, lambda *_: None, stage.context)
+
+
+async def both_serve(stage: Stage, store: Objects) -> list[Machine]:
+    """Gives the machines of staging, which has a roster, and has seen more elections than production."""
+    group, staging = Provider(stage, 1, identity="staging"), []
+    for name in "st":
+        machine = stage.add(name)
+        staging.append(machine)
+        machine.store, machine.provider, group.desired = store, group, len(staging)
+        machine.start_agent()
+        await stage.for_seconds(60)
+    for _ in range(4):
+        for machine in staging:
+            machine.kill_etcd()
+        await stage.for_seconds(30)
+    stage.start()
+    await stage.until(founded(1), WELL, "production is born")
+    await stage.for_seconds(60)
+    return staging
+
+
+async def point(stage: Stage, machines: list[Machine], store: Objects, *, etcd_stays: bool) -> None:
+    for machine in machines:
+        machine.kill_agent() if etcd_stays else machine.stop_agent()
+    await stage.until(lambda _: etcd_stays or all(m.agent is None for m in machines), WELL, "stopped")
+    for machine in machines:
+        machine.store = store
+        machine.supervise()
+
+
+def snapshots(store: Objects) -> dict[str, bytes]:
+    return {key: data for key, data in store.objects.items() if "/snapshots/" in key}
+
+
+@pytest.mark.parametrize("etcd_stays", [False, True])
+def test_it_leaves_neither_a_snapshot_nor_a_sign_of_life_there(*, etcd_stays: bool) -> None:
+    stage, own = two_clusters()
+
+    async def story() -> None:
+        staging = await both_serve(stage, own)
+
+        await point(stage, staging, stage.store, etcd_stays=etcd_stays)
+        for _ in range(200):
+            await stage.for_seconds(1)
+            assert sign_of_life(stage)["generation"] == 1
+        assert {m.agent.decision.situation for m in staging if m.agent and m.agent.decision} == {Situation.ALIEN}
+        await point(stage, staging, own, etcd_stays=False)
+
+        takers = {json.loads(data).get("by") for key, data in snapshots(stage.store).items() if key.endswith(".json")}
+        assert takers & {*"abc"}
+        assert not takers & {*"st"}
+
+    played(stage, story, loses=True)
+
+
+def test_its_snapshots_are_neither_restored_over_a_survivor_nor_deleted() -> None:
+    """They were copied there, or stored before the registry could be read."""
+    stage, own = two_clusters()
+
+    async def story() -> None:
+        await both_serve(stage, own)
+        production, strange = stage.clusters[stage.judge.charters[1].cluster_id], snapshots(own)
+        stage.store.objects.update(strange)
+        taken = len(stage.snapshots)
+        await stage.for_seconds(600)
+        await stage.until(lambda _: holds(stage.machines["a"], production.committed), WELL, "in step", every=INSTANT)
+        acknowledged = production.committed.writes()
+
+        destroy(stage, "bc")
+        await stage.until(founded(2), WELL, "recovered")
+
+        assert acknowledged <= stage.clusters[stage.judge.charters[2].cluster_id].committed.writes()
+        assert len(stage.snapshots) > taken
+        assert {key for key in strange if key.endswith(".zst")} <= stage.store.objects.keys()
+
+    played(stage, story, loses=True)

@@ -1,0 +1,73 @@
+"""Members of whom the rosters say nothing, or what is no longer so: learners, and voters that a person has removed."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from tests.sim.stories import (
+    AVAILABLE,
+    INSTANT,
+    WELL,
+    destroy,
+    followers,
+    founded,
+    generations,
+    holds,
+    isolate,
+    leader,
+    serving,
+    told,
+)
+
+if TYPE_CHECKING:
+    from eco.sim.stage import Stage
+
+
+def test_voters_that_were_removed_by_hand_are_no_lost_majority() -> None:
+    """The one that is left is cut off with its clients, and a newcomer finds two of the three founders gone."""
+
+    async def story(stage: Stage) -> None:
+        await stage.for_seconds(30)
+        cluster, first = serving(stage), leader(stage)
+        stage.provider.desired = 1
+        for machine in followers(stage):
+            assert machine.volume.files is not None
+            cluster.remove(machine.volume.files.member)
+            destroy(stage, machine.name)
+        await stage.for_seconds(60)
+
+        isolate(stage, first.name)
+        stage.store.cut.add(first.name)
+        stage.provider.desired = 2
+        stage.add("n").start_agent()
+        await stage.for_seconds(600)
+
+        assert generations(stage) == [1]
+
+    told("abc", story, policy=AVAILABLE)
+
+
+def test_a_learner_that_reboots_is_awaited_where_the_logs_prove_nothing() -> None:
+    async def story(stage: Stage) -> None:
+        cluster, behind = serving(stage), followers(stage)[0]
+        stage.provider.desired = 4
+        learner = stage.add("d")
+        learner.start_agent()
+        await stage.until(lambda _: learner.process is not None, WELL, "joined", every=INSTANT)
+        stage.store.down = "503"  # so it stays a learner
+        await stage.for_seconds(10)
+        isolate(stage, behind.name)
+        await stage.for_seconds(12)
+        await stage.until(lambda _: holds(learner, cluster.committed), WELL, "in step", every=INSTANT)
+        acknowledged = cluster.committed.writes()
+
+        learner.lose_power()
+        stage.later(400, learner.power_on)
+        destroy(stage, {*"abc"} - {behind.name})
+        stage.network.heal()
+        stage.store.recover()
+        await stage.until(founded(2), WELL, "recovered")
+
+        assert acknowledged <= stage.clusters[stage.judge.charters[2].cluster_id].committed.writes()
+
+    told("abc", story)
