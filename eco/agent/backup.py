@@ -141,8 +141,8 @@ class Backups:
         stands, for who asks one that takes none."""
         self._wanted, self._standing = wanted, standing
         view = self._last = view_of(o)
-        unknown = view.registry is None or view.group is None
-        self._abroad = view.abroad or view.rival != "" or (self._abroad and unknown)
+        if view.registry is not None:
+            self._abroad = view.abroad or view.rival != ""
         if view.serving and (self._begun is None or self._begun[0] != view.generation):
             self._begun = (view.generation, self._now())
             self._checked = None
@@ -415,7 +415,8 @@ class Backups:
     @property
     def fails(self) -> bool:
         """Another had better take them."""
-        return self._failures >= TIRED and self._failed_lately
+        barred = self._abroad or (self._last is not None and self._last.unshared)
+        return barred or (self._failures >= TIRED and self._failed_lately)
 
     @property
     def _failed_lately(self) -> bool:

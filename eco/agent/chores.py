@@ -278,7 +278,7 @@ class Records:
         if ownerless and view.group is not None:
             log.warning("The registry has lost its owner object: it is written again from my stamp.")
             await self.world.registry.repair(stamp.registry_id, view.group.identity)
-        elif registry is not None and not registry.owner and view.group is not None and view.group.identity:
+        elif view.at_home and registry is not None and not registry.owner and view.group and view.group.identity:
             log.info("The provider was silent when the registry was made: its owner is %s.", view.group.identity)
             await self.world.registry.repair(stamp.registry_id, view.group.identity)
         elif registry is None and stamp.rosters:

@@ -88,7 +88,7 @@ class Claiming(Struct, frozen=True):
         disk = seen.disk(o)
         if isinstance(o.process, Running) or o.instance is None:
             raise Refused("nothing is restored beside an etcd that runs, or at an address that is not known")
-        side = _side(step, disk.stamp, o, self.world.drawn)
+        side = _side(step, disk, o, self.world.drawn)
         peer_url = _address(side, o)
         if side == disk.stamp.side and disk.restored is not None and disk.restored.peer_url == peer_url:
             return "it is ready"
@@ -184,15 +184,18 @@ def _completed(o: Observation) -> Stamp:
     return replace(stamp, generation=charter.number, token=charter.token, registry_id=view.my_registry)
 
 
-def _side(step: Restore, stamp: Stamp, o: Observation, drawn: Callable[[], str]) -> Side:
+def _side(step: Restore, disk: Disk, o: Observation, drawn: Callable[[], str]) -> Side:
     """What is to be made ready. Ids that a charter may name are never drawn anew."""
     source = step.source.place if isinstance(step.source, DataSet) else step.source.key
-    side, bump = stamp.side, step.bump
-    if side is not None and (side.number, side.source) == (step.number, source) and (side.bump or not bump):
-        return side
-    charter = seen.charter(o, side.number) if side is not None and not side.forfeited else None
-    if side is not None and (stamp.swapping or (charter is not None and charter.token == side.token)):
-        raise Refused(f"generation {side.number} was founded from {side.source}, and cannot begin from {source}")
+    side, bump = disk.stamp.side, step.bump
+    if side is not None:
+        charter = seen.charter(o, side.number) if not side.forfeited else None
+        founded = disk.stamp.swapping or (charter is not None and charter.token == side.token)
+        same = (side.number, side.source) == (step.number, source) and (side.bump or not bump)
+        if same and (founded or not disk.outgrown):
+            return side
+        if founded:
+            raise Refused(f"generation {side.number} was founded from {side.source}, and cannot begin from {source}")
     return Side(
         number=step.number,
         incarnation=drawn(),
@@ -200,6 +203,7 @@ def _side(step: Restore, stamp: Stamp, o: Observation, drawn: Callable[[], str])
         origin=Origin.SURVIVOR if isinstance(step.source, DataSet) else Origin.SNAPSHOT,
         source=source,
         bump=bump,
+        reach=(disk.last_term, disk.last_index),
     )
 
 

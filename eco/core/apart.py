@@ -19,6 +19,8 @@ if TYPE_CHECKING:
 CACHED = 60.0
 """Seconds for which a directory that is mounted may look as it was before others wrote there (NFS: `acdirmax`)."""
 
+BARE = "the store holds nothing of the registry that my stamp names: mount it, or mend eco.snapshot and eco.cluster"
+
 
 def told(view: View) -> str:
     """Who keeps this cluster's records elsewhere, and what to do; "" while nobody is known to."""

@@ -80,6 +80,8 @@ class Memory(Struct, frozen=True):
     """A quorum was seen to serve, and all has been watched since: no newer generation can have come and gone."""
     last_learners: tuple[str, ...] = ()
     """The names of the learners when a quorum was last seen to serve."""
+    elsewhere: tuple[str, ...] = ()
+    """The peers that were last seen to keep this cluster's records in another store, while mine has no charter."""
     rival: str = ""
     """What the registry said of another cluster with the number of my data, when it could last be asked."""
     leader_agent_silent_since: float | None = None

@@ -57,6 +57,7 @@ def remember(view: View, memory: Memory, policy: Policy) -> Memory:
         asked=asked,
         witnessed=(memory.witnessed or view.quorum_seen) and not _passed_by(view, asked),
         last_learners=tuple(sorted(map(view.name_of, view.learners))) if view.quorum_seen else memory.last_learners,
+        elsewhere=(view.elsewhere or memory.elsewhere) if view.charter is None else (),
         rival=memory.rival if view.registry is None else view.rival,
         leader_agent_silent_since=_since(
             memory.leader_agent_silent_since, view.o.now, so=view.serving and not _leader_agent_lives(view)

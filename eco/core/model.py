@@ -239,6 +239,8 @@ class RegistryView(Struct, frozen=True):
     past: Mapping[int, tuple[Voter, ...]] = field(default_factory=dict)
     orders: tuple[Order, ...] = ()
     authority: int = 0
+    lived: int = 0
+    """While it has no charter: the newest generation that a snapshot in its store is filed under."""
 
 
 class Standing(Enum):
@@ -396,7 +398,8 @@ class Side(Struct, frozen=True):
     It belongs to that number alone. `incarnation` and `token` are those that the generation will have;
     `source` says where the data comes from (a `DataSet`'s place, or a snapshot's key); `bump`: its
     revisions are raised and marked compacted, because the reseed may be lossy. `swapping`: the charter is ours, and
-    the swap has begun. `forfeited`: the charter is ours, and it cannot be restored any more.
+    the swap has begun. `forfeited`: the charter is ours, and it cannot be restored any more. `reach`: term and
+    index of the last entry in `member/` when it was begun.
     """
 
     number: int
@@ -407,6 +410,7 @@ class Side(Struct, frozen=True):
     bump: bool
     swapping: bool = False
     forfeited: bool = False
+    reach: tuple[int, int] | None = None
 
 
 class Restored(Struct, frozen=True):
@@ -500,6 +504,14 @@ class Disk(Struct, frozen=True):
         """Whether etcd was started here and ended before it could vote. Data that was deleted looks otherwise: the
         `member/` that was made before the start is gone with it."""
         return self.blank and self.stamp.started and not self.stamp.etcd
+
+    @property
+    def outgrown(self) -> bool:
+        """Whether the side directory is made of `member/`, and somebody has run etcd on that since."""
+        side = self.stamp.side
+        if side is None or side.source != MEMBER or side.swapping or side.reach is None:
+            return False
+        return (self.last_term, self.last_index) > side.reach
 
     @property
     def given_up(self) -> tuple[DataSet, ...]:

@@ -289,8 +289,8 @@ def _outranked(view: View, side: Side) -> str:
         enough = all(beyond(used, log) for log in logs)
         return _past(view, used.generation) if enough else "I1: a log reaches at least as far as the snapshot"
     log = next((s for s in logs if s.holder == view.o.me and s.place == side.source), None)
-    if log is None:
-        return "I1: the data set that was made ready cannot be read any more"
+    if log is None or (view.disk is not None and view.disk.outgrown):
+        return "I1: the data set that was made ready cannot be read any more, or has grown since"
     if any(beyond(other, log) for other in logs):
         return "I1: another log reaches further"
     if any(beyond(s, log) for s in snapshots):

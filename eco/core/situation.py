@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING
 
 from eco.core import reseeding as recovery
 from eco.core import setback
+from eco.core.apart import BARE
 from eco.core.claims import OTHER_DATA, holds_another
 from eco.core.decision import Memory
 from eco.core.forgetting import outvoted
@@ -328,6 +329,8 @@ def waiting_for_quorum(view: View, memory: Memory, policy: Policy) -> str:
     for voter in voters:
         if volumes := view.group.kept.get(voter.name) if view.group else None:
             whom = f"{whom}; {voter.name} has ended without its {listed([*volumes])}, which {_outlived(view, voter)}"
+    if view.bare:
+        whom = f"{whom}; {BARE}"
     if view.guest:
         whom = f"{whom}; put my own disk back where two were mixed up; if mine is a copy, {BEGIN_ANEW}"
     if way_out := astray(view):

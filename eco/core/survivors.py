@@ -205,7 +205,7 @@ def offered(disk: Disk, work: Work, number: int) -> Disk:
 
     What gave nothing is left out: the peers would wait for it.
     """
-    side, restored = disk.stamp.side, disk.restored
+    side, restored = disk.stamp.side, None if disk.outgrown else disk.restored
     gave = {**work.gave, **dict.fromkeys(work.hopeless, (0, 0))} if work.number == number else {}
     if side is not None and restored is not None and restored.dropped and restored.number == number:
         gave[side.source] = (restored.term, restored.index)
@@ -298,7 +298,11 @@ def own(archive: ArchiveView, view: View) -> ArchiveView:
         ours = s.registry_id in ("", registry.registry_id) or s.cluster_id in clusters
         return ours or s.generation < first or s.key in chosen
 
-    return replace(archive, snapshots=tuple(filter(counts, archive.snapshots)))
+    kept = tuple(filter(counts, archive.snapshots))
+    theirs = any(s.generation == archive.lived and not counts(s) for s in archive.snapshots)
+    if theirs and not archive.condemned and not archive.unread:  # whose those are, nothing tells
+        archive = replace(archive, lived=max((s.generation for s in kept), default=0))
+    return replace(archive, snapshots=kept)
 
 
 def generation_told(view: View) -> int:

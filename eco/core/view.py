@@ -321,7 +321,9 @@ class View:
 
     def free_number(self, generation: int) -> int:
         """The number under which a generation is registered again that the registry has lost: its own, or the next one
-        where that was burnt, as nobody had heard of it."""
+        where that was burnt, as nobody had heard of it. A plain etcd comes after the snapshots in the store."""
+        if self.registry is not None and self.disk is not None and not self.disk.stamp.generation:
+            generation = max(generation, self.registry.lived + 1)
         return generation if self.charter_of(generation) is None else self.next_number
 
     @cached_property
@@ -341,7 +343,8 @@ class View:
     def abroad(self) -> bool:
         """The store is known to be another cluster's than that of my data: nothing of mine belongs there."""
         theirs = self.registry.registry_id if self.registry is not None else ""
-        return self.foreign or theirs not in ("", self.my_registry)
+        plain = self.disk is not None and self.disk.data is Data.PRESENT and not self.disk.stamp.registry_id
+        return theirs not in ("", self.my_registry) or (plain and self.charter is not None and self.my_charter is None)
 
     @cached_property
     def at_home(self) -> bool:

@@ -168,6 +168,7 @@ class Registry:
             rosters=await self._rosters(keys, _founded(charters)),
             greetings={greeting.incarnation: greeting.nonce for greeting in greetings},
             snapshots=any(_MANIFEST.fullmatch(where) for where in keys) or await self._has_foreign(charters),
+            lived=0 if charters else max((int(k.split("/")[1]) for k in keys if _MANIFEST.fullmatch(k)), default=0),
             past=await self._past(keys, charters),
             orders=await self._orders(keys, decided),
             authority=max(

@@ -194,7 +194,8 @@ class Judge:
     def promotes(self, machine: Machine, cluster: Cluster, member: str) -> None:
         """A learner is to become a voter. A machine that has vanished, and nobody says so, is merely silent."""
         self._recorded(machine, cluster, {*cluster.voters(), member})
-        told = {"", *self._stage.machines, *self._stage.provider.gone}
+        gone = (name for name, at in self._stage.provider.told_gone.items() if self._stage.loop.time() - at > STEADY)
+        told = {"", *self._stage.machines, *gone}
         lost = [i for i in cluster.voters() if not self._on_disk(cluster, i) and cluster.members[i].name in told]
         if lost and not self.obeying:
             steady = all(self._steady(m) for m in self._stage.machines.values())

@@ -74,6 +74,8 @@ class Provider:
     knows_volumes: bool = True
     written: dict[str, str] = field(default_factory=dict)
     """The names in the list that a person has written for a machine, where that is how the group is known."""
+    told_gone: dict[str, float] = field(default_factory=dict)
+    """Whom it calls gone, and since when: a late list tells it late."""
     _said: list[tuple[float, Group]] = field(default_factory=list)
 
     def group(self, now: float) -> Group:
@@ -87,7 +89,9 @@ class Provider:
         if not self._said or self._said[-1][1] != fresh:
             self._said.append((now, fresh))
         old = [group for at, group in self._said if at <= now - self.late]
-        return old[-1] if old else self._said[0][1]
+        said = old[-1] if old else self._said[0][1]
+        self.told_gone = {name: self.told_gone.get(name, now) for name in said.gone}
+        return said
 
     def heal(self) -> None:
         """All is well."""

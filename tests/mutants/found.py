@@ -13,6 +13,7 @@ ORDINARY = "tests/sim/test_ordinary_life.py::test_"
 NEWEST = "tests/sim/test_newest_snapshots.py::test_"
 BIRTHS = "tests/sim/test_traces_of_births.py::test_"
 ABROAD = "tests/sim/test_another_clusters_store.py::test_"
+MISTAKES = "tests/sim/test_human_mistakes.py::test_"
 UNRECORDED = "tests/sim/test_members_off_the_record.py::test_"
 
 NEVER_SERVED = (
@@ -22,6 +23,62 @@ NEVER_SERVED = (
 """Choice and vetting both take a generation without a sign of life for one that died at once."""
 
 FOUND = (
+    mutant(
+        "found: a node makes a registry of its own in an empty store",
+        "eco/agent/chores.py",
+        "elif view.at_home and registry",
+        "elif registry",
+        f"{MISTAKES}a_node_without_its_store_makes_no_registry_of_its_own_and_the_others_take_the_snapshots",
+    ),
+    mutant(
+        "found: snapshots are left to a node without the store",
+        "eco/agent/backup.py",
+        "return barred or (",
+        "return (",
+        f"{MISTAKES}a_node_without_its_store_makes_no_registry_of_its_own_and_the_others_take_the_snapshots",
+    ),
+    mutant(
+        "found: a stamp that tells of a cluster is renewed beside an empty store",
+        "eco/core/lifecycle.py",
+        "if view.bare and view.disk.stamp.etcd",
+        "if False and view.disk.stamp.etcd",
+        f"{MISTAKES}no_empty_cluster_is_born_where_the_data_is_deleted_and_the_store_is_not_mounted",
+    ),
+    mutant(
+        "found: a cluster in another store is forgotten with its last node",
+        "eco/core/seeding.py",
+        "if memory.elsewhere:",
+        "if False:",
+        f"{MISTAKES}no_empty_cluster_is_born_of_replacements_that_were_given_another_store",
+    ),
+    mutant(
+        "found: a renamed group keeps out of its own store",
+        "eco/core/view.py",
+        'return theirs not in ("", self.my_registry) or',
+        'return self.foreign or theirs not in ("", self.my_registry) or',
+        f"{MISTAKES}a_cluster_whose_group_is_renamed_still_beats_and_takes_its_final_snapshot",
+    ),
+    mutant(
+        "found: what was made ready stays so when its log has grown",
+        "eco/core/model.py",
+        "return (self.last_term, self.last_index) > side.reach",
+        "return False",
+        f"{MISTAKES}what_a_person_has_etcd_write_on_frozen_data_is_kept",
+    ),
+    mutant(
+        "found: a cluster is adopted below its old snapshots",
+        "eco/core/view.py",
+        "self.registry.lived + 1)",
+        "1)",
+        f"{MISTAKES}a_cluster_that_is_adopted_again_comes_after_its_old_snapshots",
+    ),
+    mutant(
+        "found: another cluster's generation holds up a recovery",
+        "eco/core/survivors.py",
+        "if theirs and not archive.condemned",
+        "if False and not archive.condemned",
+        f"{ABROAD}its_snapshots_are_neither_restored_over_a_survivor_nor_deleted",
+    ),
     mutant(
         "found: snapshots are taken into another cluster's store",
         "eco/agent/backup.py",
@@ -195,6 +252,13 @@ FOUND = (
         "eco/sim/judge.py",
         " and cluster.members[i].name in told]",
         "]",
+        f"{ORDINARY}a_learner_is_promoted_while_a_voter_has_vanished_and_nobody_says_so",
+    ),
+    mutant(
+        "found: the judge expects agents to know what a late provider has not told yet",
+        "eco/sim/judge.py",
+        "*self._stage.machines, *gone}",
+        "*self._stage.machines, *self._stage.provider.gone}",
         f"{ORDINARY}a_learner_is_promoted_while_a_voter_has_vanished_and_nobody_says_so",
     ),
     mutant(

@@ -10,7 +10,7 @@ import pytest
 from eco.core.decision import Situation
 from eco.sim.stage import Provider, Stage
 from eco.sim.store import Objects
-from tests.sim.stories import INSTANT, SEED, WELL, destroy, founded, holds, played, sign_of_life
+from tests.sim.stories import INSTANT, SEED, WELL, destroy, founded, holds, played, sign_of_life, wipe
 
 if TYPE_CHECKING:
     from eco.sim.machine import Machine
@@ -76,12 +76,17 @@ def test_it_leaves_neither_a_snapshot_nor_a_sign_of_life_there(*, etcd_stays: bo
     played(stage, story, loses=True)
 
 
-def test_its_snapshots_are_neither_restored_over_a_survivor_nor_deleted() -> None:
+@pytest.mark.parametrize("recovered", [False, True])
+def test_its_snapshots_are_neither_restored_over_a_survivor_nor_deleted(*, recovered: bool) -> None:
     """They were copied there, or stored before the registry could be read."""
     stage, own = two_clusters()
 
     async def story() -> None:
-        await both_serve(stage, own)
+        staging = await both_serve(stage, own)
+        if recovered:
+            wipe(staging[1])
+            await stage.until(lambda _: any("/00000002/" in key for key in snapshots(own)), WELL, "of generation 2")
+            await stage.for_seconds(5)
         production, strange = stage.clusters[stage.judge.charters[1].cluster_id], snapshots(own)
         stage.store.objects.update(strange)
         taken = len(stage.snapshots)

@@ -305,7 +305,8 @@ def test_a_deposed_leader_that_alone_survives_tells_that_its_last_entries_may_hi
     told("abc", story, loses=True)
 
 
-def test_a_learner_is_promoted_while_a_voter_has_vanished_and_nobody_says_so() -> None:
+@pytest.mark.parametrize("late", [False, True])
+def test_a_learner_is_promoted_while_a_voter_has_vanished_and_nobody_says_so(*, late: bool) -> None:
     """Silence is no loss, and with one more that lives the quorum is no worse off."""
 
     async def story(stage: Stage) -> None:
@@ -314,7 +315,9 @@ def test_a_learner_is_promoted_while_a_voter_has_vanished_and_nobody_says_so() -
         stage.store.cut.add(first.name)  # the promotion waits for its roster
         new.start_agent()
         await stage.until(lambda _: new.process is not None and new.process.served, WELL, "it has caught up")
-        stage.take_away(followers(stage)[0].name, gone=False)
+        await stage.for_seconds(130)
+        stage.provider.late = 120 if late else 0
+        stage.take_away(followers(stage)[0].name, gone=late)
         await stage.for_seconds(20)
 
         stage.store.admit(first.name)

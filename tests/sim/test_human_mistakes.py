@@ -1,0 +1,175 @@
+"""What people do beside the agents: a store that is not mounted, a group that is renamed, etcd run by hand."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from eco.core.model import Group
+from eco.sim.stage import Provider, Stage, healthy
+from eco.sim.store import Objects
+from tests.sim.stories import INSTANT, WELL, destroy, followers, founded, generations, leave_only, serving, told, wipe
+
+if TYPE_CHECKING:
+    from eco.sim.machine import Machine
+
+
+def empty_store(stage: Stage) -> Objects:
+    return Objects(stage.rng, lambda *_: None, stage.context)
+
+
+def reboot_with(machine: Machine, store: Objects) -> None:
+    machine.lose_power()
+    machine.store = store
+    machine.power_on()
+
+
+def says(machine: Machine) -> str:
+    assert machine.agent is not None
+    assert machine.agent.decision is not None
+    return machine.agent.decision.because
+
+
+def test_a_node_without_its_store_makes_no_registry_of_its_own_and_the_others_take_the_snapshots() -> None:
+    async def story(stage: Stage) -> None:
+        await stage.for_seconds(100)
+        private, owner = empty_store(stage), followers(stage)[0]
+
+        reboot_with(owner, private)
+        await stage.for_seconds(60)
+        before = set(stage.judge.stored)
+        await stage.for_seconds(300)
+        assert set(stage.judge.stored) - before
+        await leave_only(stage, owner.name)
+        await stage.for_seconds(300)
+
+        assert {key.split("/")[1] for key in private.objects} == {"greetings"}
+        assert "the store holds nothing of the registry" in says(owner)
+        reboot_with(owner, stage.store)
+        await stage.until(founded(2), WELL, "recovered")
+
+    told("abc", story, snapshots_every=60)
+
+
+def test_no_empty_cluster_is_born_where_the_data_is_deleted_and_the_store_is_not_mounted() -> None:
+    async def story(stage: Stage) -> None:
+        await stage.for_seconds(100)
+        private = empty_store(stage)
+
+        for machine in stage.machines.values():
+            machine.lose_power()
+            machine.volume.files = None
+            reboot_with(machine, private)
+        await stage.for_seconds(300)
+
+        assert not [key for key in private.objects if "/charters/" in key]
+        assert all("delete eco/" in says(machine) for machine in stage.machines.values())
+        for machine in stage.machines.values():
+            reboot_with(machine, stage.store)
+        await stage.until(founded(2), WELL, "restored")
+
+    told("abc", story, snapshots_every=60, loses=True)
+
+
+def test_no_empty_cluster_is_born_of_replacements_that_were_given_another_store() -> None:
+    async def story(stage: Stage) -> None:
+        other = empty_store(stage)
+
+        for old, new in zip("abc", "xyz", strict=True):
+            machine = stage.add(new)
+            machine.store = other
+            machine.start_agent()
+            await stage.for_seconds(30)
+            destroy(stage, old)
+        await stage.for_seconds(300)
+
+        assert not [key for key in other.objects if "/charters/" in key]
+        assert "had the records of this cluster in another store" in says(stage.machines["x"])
+
+    told("abc", story, loses=True)
+
+
+def test_a_cluster_whose_group_is_renamed_still_beats_and_takes_its_final_snapshot() -> None:
+    async def story(stage: Stage) -> None:
+        cluster, machines = serving(stage), list(stage.machines.values())
+        renamed, everyone = Provider(stage, 3, identity="renamed"), Group(tuple(m.instance for m in machines), 3, ())
+        renamed.group = lambda _: everyone  # type: ignore[method-assign, assignment]
+        for machine in machines:
+            machine.provider = renamed
+            machine.kill_agent()
+        await stage.for_seconds(30)
+
+        for name in "xyz":  # of the old group, and cut off from everybody
+            stage.provider.written[name], stage.network.parts[name] = "xyz", 1
+            stage.add(name).start_agent()
+        await stage.for_seconds(400)
+        assert generations(stage) == [1]
+        destroy(stage, "xyz")
+        for machine in machines:
+            machine.stop_agent()
+        await stage.until(lambda _: all(m.agent is None for m in machines), WELL, "stopped")
+
+        assert any(cluster.committed.writes() <= snapshot.log.writes() for snapshot in stage.judge.stored.values())
+
+    told("abc", story)
+
+
+def test_what_a_person_has_etcd_write_on_frozen_data_is_kept() -> None:
+    """The survivor is made ready, the store is down, and somebody runs `etcd --force-new-cluster` meanwhile."""
+
+    async def story(stage: Stage) -> None:
+        stage.judge.obeying = True
+        cluster, survivor = serving(stage), stage.machines["a"]
+        await leave_only(stage, "a")
+        await stage.until(lambda _: 2 in survivor.volume.sides, WELL, "under way", every=INSTANT)
+        stage.store.down = "503"
+        await stage.for_seconds(120)
+        survivor.stop_agent()
+        await stage.until(lambda _: survivor.agent is None, WELL, "stopped")
+
+        assert survivor.volume.files is not None
+        me = survivor.volume.files.member
+        cluster.members = {me: cluster.members[me]}
+        stage.start_etcd(survivor, {"listen-client-urls": survivor.client_url})
+        await stage.for_seconds(60)
+        acknowledged = cluster.committed.writes()
+        survivor.kill_etcd()
+        stage.store.recover()
+        survivor.supervise()
+        await stage.until(founded(2), WELL, "recovered")
+        await stage.until(healthy("a"), WELL, "serves")
+
+        assert acknowledged <= serving(stage).committed.writes()
+
+    told("abc", story, loses=True)
+
+
+def test_a_cluster_that_is_adopted_again_comes_after_its_old_snapshots() -> None:
+    """eco was taken off: `eco/` and the registry were deleted, and the snapshots of generation 2 kept."""
+
+    async def story(stage: Stage) -> None:
+        await stage.for_seconds(100)
+        for machine in stage.machines.values():
+            wipe(machine)
+        await stage.until(founded(2), WELL, "restored")
+        await stage.until(healthy("abc"), WELL, "well")
+        await stage.for_seconds(100)
+        stage.judge.obeying = True
+        stage.judge.charters.clear()
+        stage.judge.rosters.clear()
+        for key in [key for key in stage.store.objects if "/snapshots/" not in key]:
+            del stage.store.objects[key]
+
+        for machine in stage.machines.values():
+            machine.lose_power()
+            machine.volume.stamp = None
+            machine.power_on()
+        await stage.for_seconds(200)
+        assert generations(stage) == [3]
+        cluster = serving(stage)
+        await leave_only(stage, "a")
+        acknowledged = cluster.committed.writes()
+        await stage.until(founded(4), WELL, "recovered")
+
+        assert acknowledged <= stage.clusters[stage.judge.charters[4].cluster_id].committed.writes()
+
+    told("abc", story, snapshots_every=60, loses=True)
