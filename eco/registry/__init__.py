@@ -66,6 +66,7 @@ _OWNER = "cluster.json"
 _DEED = "owner.json"
 _BEAT = "alive.json"
 _MANIFEST = re.compile(r"snapshots/[0-9]+/.+\.json")
+_OURS = re.compile(r"snapshots/([0-9]{8})/[0-9a-f]{16}-.+\.json")
 _CHARTER = re.compile(r"charters/([0-9]{8})\.json")
 _GREETING = re.compile(r"greetings/([^/]+)\.json")
 _ORDER = re.compile(r"orders/([0-9]{8})/([0-9]{4})\.json")
@@ -168,7 +169,7 @@ class Registry:
             rosters=await self._rosters(keys, _founded(charters)),
             greetings={greeting.incarnation: greeting.nonce for greeting in greetings},
             snapshots=any(_MANIFEST.fullmatch(where) for where in keys) or await self._has_foreign(charters),
-            lived=0 if charters else max((int(k.split("/")[1]) for k in keys if _MANIFEST.fullmatch(k)), default=0),
+            lived=0 if charters else max((int(ours[1]) for ours in map(_OURS.fullmatch, keys) if ours), default=0),
             past=await self._past(keys, charters),
             orders=await self._orders(keys, decided),
             authority=max(

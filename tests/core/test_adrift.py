@@ -12,7 +12,7 @@ from eco.core.steps import Hold, MoveLeader, RemoveMember, Stop, WriteRoster
 from eco.core.vetting import vet
 from eco.core.view import View
 from tests.core.test_renewal import POLICY, WELL, alone, leader, mine_is_due, settled, without
-from tests.core.worlds import Peer, Says, Seat, Where, World, observation
+from tests.core.worlds import Peer, Says, Seat, Where, World, observation, on_record
 
 if TYPE_CHECKING:
     from eco.core.model import Observation
@@ -56,7 +56,7 @@ def test_nobody_is_taken_out_while_another_is_missing_or_only_coming() -> None:
     o = deleted(leader, "b")
     assert isinstance(settled(replace(o, mine=without(o, "mc")), seconds=1).step, Hold)
     comes = replace(leader, peers=(*WELL, Peer("d", Where.PRESENT, Says.STRANGER, Seat.BEHIND)))
-    assert isinstance(settled(deleted(comes, "b"), seconds=1).step, Hold)
+    assert isinstance(settled(on_record(deleted(comes, "b")), seconds=1).step, Hold)
     assert isinstance(settled(deleted(replace(leader, peers=WELL[:1]), "a")).step, MoveLeader)
     assert isinstance(settled(deleted(alone, "a")).step, Hold)
 

@@ -42,6 +42,7 @@ from tests.core.worlds import (
     Where,
     World,
     observation,
+    on_record,
     roster,
     voter,
 )
@@ -62,15 +63,6 @@ def peers(*kinds: tuple[Says, Seat] | tuple[Where, Seat] | Says) -> tuple[Peer, 
 def leading(*kinds: tuple[Says, Seat] | tuple[Where, Seat] | Says, book: Book = Book.CONFIRMED) -> World:
     """My etcd leads a cluster of these."""
     return World(Lies.MINE, Runs.RUNNING, book, peers(*kinds), mine=Mine.LEADER)
-
-
-def on_record(world: World) -> Observation:
-    """The look at a world whose roster names etcd's voters, and nobody else."""
-    o = observation(world)
-    assert isinstance(o.registry, Known)
-    (last,) = o.registry.value.rosters
-    voting = tuple(v for v in last.voters if v.member_id in {m.id for m in View(o).voters})
-    return replace(o, registry=Known(replace(o.registry.value, rosters=(replace(last, voters=voting),))))
 
 
 def empty(*said: Says, book: Book = Book.EMPTY) -> World:
@@ -395,7 +387,7 @@ def test_a_member_that_follows_another_leader_counts_for_no_quorum() -> None:
 
 def test_a_learner_in_the_middle_of_a_big_snapshot_is_not_removed() -> None:
     """Its applied index stands still; what its agent counts does not."""
-    o = on_record(leading((Says.VOTER, Seat.VOTER), (Says.STRANGER, Seat.BEHIND)))
+    o = on_record(observation(leading((Says.VOTER, Seat.VOTER), (Says.STRANGER, Seat.BEHIND))))
     memory = Memory()
     for second in range(0, 200, 10):
         report = replace(report_of(o, "c"), progress=second)
@@ -419,7 +411,9 @@ def test_a_learner_that_has_caught_up_is_not_removed_for_one_unanswered_look() -
 
 def test_a_learner_whose_agent_is_silent_is_told_and_makes_room_for_who_waits() -> None:
     """Nobody vouches for its data, so it is not promoted; and etcd takes one learner at a time."""
-    waiting = on_record(leading((Says.VOTER, Seat.VOTER), (Says.NOTHING, Seat.LEARNER), (Says.EMPTY, Seat.NONE)))
+    waiting = on_record(
+        observation(leading((Says.VOTER, Seat.VOTER), (Says.NOTHING, Seat.LEARNER), (Says.EMPTY, Seat.NONE)))
+    )
     o = saying(waiting, "d", replace(report_of(waiting, "d"), waiting=False))
 
     def after(seconds: float, o: Observation) -> Decision:
@@ -487,7 +481,7 @@ def test_a_voter_is_announced_under_tls_only_when_its_etcd_speaks_that() -> None
 
 def test_a_voter_whose_old_address_was_given_to_a_newcomer_is_not_taken_for_it() -> None:
     """Addresses are used again: d got c's, c came back elsewhere with its data."""
-    o = on_record(leading((Says.VOTER, Seat.VOTER), (Says.HOLDING, Seat.SILENT), Says.EMPTY))
+    o = on_record(observation(leading((Says.VOTER, Seat.VOTER), (Says.HOLDING, Seat.SILENT), Says.EMPTY)))
     assert isinstance(o.group, Known)
     at = {"c": "10.0.0.z", "d": "10.0.0.c"}
     instances = tuple(replace(i, address=at.get(i.name, i.address)) for i in o.group.value.instances)

@@ -16,7 +16,7 @@ from eco.core.steps import Hold, MoveLeader, RemoveMember, Restart, Rewrite, Sta
 from eco.core.vetting import vet
 from eco.core.view import DEFAULT_QUOTA, View
 from tests.core.test_renewal import OLD, POLICY, WELL, alone, leader, mine_is_due, settled, without
-from tests.core.worlds import NOW, Book, Mine, Peer, Says, Seat, Where, World, observation
+from tests.core.worlds import NOW, Book, Mine, Peer, Says, Seat, Where, World, observation, on_record
 
 if TYPE_CHECKING:
     from eco.core.model import Observation
@@ -108,7 +108,7 @@ def test_a_member_whose_database_is_rewritten_for_long_keeps_its_place() -> None
     world = replace(
         leader, peers=(silent, WELL[1], Peer("d", Where.PRESENT, Says.EMPTY, Seat.NONE)), book=Book.CONFIRMED
     )
-    o = observation(world)
+    o = on_record(observation(world))
     assert isinstance(settled(o).step, WriteRoster)
     report = o.peers["b"]
     assert isinstance(report, Known)

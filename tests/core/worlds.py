@@ -741,3 +741,12 @@ def _voters_of(me: str, peers: tuple[Peer, ...]) -> tuple[Voter, ...]:
 def _learner_of(peers: tuple[Peer, ...]) -> Voter:
     learner = _learners(peers)[0]
     return voter(learner.name, incarnation=f"w{learner.name}", member=f"l{learner.name}")
+
+
+def on_record(o: Observation) -> Observation:
+    """The same look, with a roster that names etcd's voters and nobody else."""
+    assert isinstance(o.registry, Known)
+    assert isinstance(o.mine, Known)
+    (last,), voting = o.registry.value.rosters, {m.id for m in o.mine.value.members if not m.is_learner}
+    kept = replace(last, voters=tuple(v for v in last.voters if v.member_id in voting))
+    return replace(o, registry=Known(replace(o.registry.value, rosters=(kept,))))

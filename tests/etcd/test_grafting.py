@@ -7,6 +7,7 @@ from itertools import pairwise
 from typing import TYPE_CHECKING
 
 import pytest
+from aetcd.rpc import rpc_pb2 as messages
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
@@ -15,7 +16,7 @@ from eco.etcd.grafting import excerpt, graft
 from eco.etcd.restore import BUMP
 from tests.etcd.bbolt import File, Item, elsewhere, facts, inline, member, revision
 from tests.etcd.servers import output
-from tests.etcd.test_bolt import hand, messages, passed
+from tests.etcd.test_bolt import hand, passed
 
 if TYPE_CHECKING:
     from pathlib import Path

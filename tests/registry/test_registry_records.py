@@ -313,3 +313,11 @@ def test_one_wrong_field_is_a_fault_by_name_or_harmless(charter: Charter, field:
     except (Corrupt, Unavailable):
         return
     assert [held.number for held in view.charters] == [1, 2]
+
+
+async def test_without_a_charter_our_snapshots_tell_the_last_generation_and_no_other_objects() -> None:
+    store = holding()
+    for name in ("00000002/00000000000000ff-x.json", "20240101120000/x.json", "00000009/notes.json"):
+        store.objects[f"prod/snapshots/{name}"] = b"{}"
+
+    assert (await registry(store).look()).lived == 2

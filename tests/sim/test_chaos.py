@@ -152,6 +152,7 @@ def test_nobody_is_blamed_for_a_loss_of_the_very_moment() -> None:
 
         stage.judge.promotes(leads, cluster, cluster.leader)
         stage.struck -= 60
+        stage.provider.told_gone = dict.fromkeys(stage.provider.gone, stage.struck)
         with pytest.raises(Violation, match="are lost"):
             stage.judge.promotes(leads, cluster, cluster.leader)
 

@@ -175,6 +175,8 @@ _MEMORY: dict[str, Read] = {
     "heard": _plain(dict[str, float]),
     "asked": _plain(float | None),
     "witnessed": _plain(bool),
+    "last_learners": _plain(tuple[str, ...]),
+    "elsewhere": _plain(tuple[str, ...]),
     "rival": _plain(str),
     "leader_agent_silent_since": _plain(float | None),
     "alive": _plain(tuple[int, float] | None),
