@@ -527,10 +527,8 @@ class View:
         if all(voter.member_id in {other.member_id for other in roster.voters} for roster in self.pending):
             return False
         volume, generation, incarnation = self._there(voter.name)
-        report = self.reports.get(voter.name)
-        joins = self.joins if voter.name == self.o.me else report is not None and report.joins
         other = "" not in (incarnation, voter.incarnation) and incarnation != voter.incarnation
-        return other and (joins or generation >= self.newest > 0) and self._lay_on(voter, volume)
+        return other and (self._joining(voter.name) or generation >= self.newest > 0) and self._lay_on(voter, volume)
 
     def _set_back(self, voter: Voter, holding: Holding | None) -> bool:
         """Whether nothing but data of an earlier generation, or of an earlier member, lies where the voter's lay: its
@@ -614,11 +612,15 @@ class View:
         return self.evidence(voter) in LOST - {Evidence.DAMAGED} or self.frozen(voter)
 
     def moved_on(self, voter: Voter, generation: int) -> bool:
-        """Whether a voter of an earlier generation has other data on its volume, of that generation or a newer one:
-        what it held is set aside, told."""
+        """Whether a voter of an earlier generation has other data on its volume, of that generation or a newer one, or
+        has begun to join there: what it held is set aside, told."""
         volume, newer, incarnation = self._there(voter.name)
         other = incarnation not in ("", voter.incarnation) and self.evidence(voter) is Evidence.UNKNOWN
-        return other and volume == voter.volume != "" and newer >= generation
+        return other and volume == voter.volume != "" and (newer >= generation or self._joining(voter.name))
+
+    def _joining(self, name: str) -> bool:
+        report = self.reports.get(name)
+        return self.joins if name == self.o.me else report is not None and report.joins
 
     def loose(self, generation: int) -> set[str]:
         """The peers that hold data of this generation or of a newer one, and have not frozen it."""

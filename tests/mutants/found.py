@@ -24,6 +24,13 @@ NEVER_SERVED = (
 
 FOUND = (
     mutant(
+        "found: who was about to join is awaited for an earlier generation",
+        "eco/core/view.py",
+        "(newer >= generation or self._joining(voter.name))",
+        "newer >= generation",
+        f"{UNRECORDED}a_node_that_was_about_to_join_is_not_awaited_for_what_it_held_before_it_was_wiped",
+    ),
+    mutant(
         "found: a node makes a registry of its own in an empty store",
         "eco/agent/chores.py",
         "elif view.at_home and registry",

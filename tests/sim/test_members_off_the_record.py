@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from eco.sim.stage import healthy
 from tests.sim.stories import (
     AVAILABLE,
     INSTANT,
@@ -17,6 +18,7 @@ from tests.sim.stories import (
     leader,
     serving,
     told,
+    wipe,
 )
 
 if TYPE_CHECKING:
@@ -71,3 +73,24 @@ def test_a_learner_that_reboots_is_awaited_where_the_logs_prove_nothing() -> Non
         assert acknowledged <= stage.clusters[stage.judge.charters[2].cluster_id].committed.writes()
 
     told("abc", story)
+
+
+def test_a_node_that_was_about_to_join_is_not_awaited_for_what_it_held_before_it_was_wiped() -> None:
+    """The founder is wiped again before it has a snapshot, when the first has just been accepted as a learner."""
+
+    async def story(stage: Stage) -> None:
+        await stage.until(lambda _: bool(stage.snapshots), WELL, "backed up")
+        for machine in stage.machines.values():
+            wipe(machine)
+        await stage.until(founded(2), WELL, "restored")
+        founder = stage.machines[stage.judge.charters[2].founders[0].name]
+
+        def accepted(_: Stage) -> bool:
+            return any(m.volume.stamp is not None and m.volume.stamp.join for m in stage.machines.values())
+
+        await stage.until(accepted, WELL, "one is accepted", every=INSTANT)
+        wipe(founder)
+
+        await stage.until(healthy("abc"), WELL, "restored again")
+
+    told("abc", story, loses=True)
