@@ -27,6 +27,7 @@ from eco.etcd import bolt, grafting, ids, wal
 from eco.etcd.copies import LONG, copy, in_thread
 from eco.etcd.durable import Durable, explained, flush
 from eco.etcd.leashed import end, leashed
+from eco.together import together
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
@@ -103,14 +104,14 @@ async def restore(  # noqa: PLR0913 - whose data it becomes has that many parts
     )
     progress("restore", 0.0)
     on_effect("restore.run")
-    try:
-        async with asyncio.TaskGroup() as group:
-            ran = group.create_task(order.run(identity, by=BUMP + max(0, beyond - before.revision) if lossy else 0))
-            for what, work in (("checking", _check), ("flushing", _flush)):
-                group.create_task(in_thread(what, work, db, seconds=LONG + size / SLOWEST))
-    except ExceptionGroup as faults:
-        raise faults.exceptions[0] from None
-    bumped = ran.result()
+    raised, _, _ = await together(
+        (
+            order.run(identity, by=BUMP + max(0, beyond - before.revision) if lossy else 0),
+            in_thread("checking", _check, db, seconds=LONG + size / SLOWEST),
+            in_thread("flushing", _flush, db, seconds=LONG + size / SLOWEST),
+        )
+    )
+    bumped = bool(raised)
     member_id = ids.founder_id([peer_url], token)
     try:
         after = await in_thread("grafting", _grafted, db, order.member, member_id)
