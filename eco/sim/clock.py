@@ -123,12 +123,12 @@ class Call(asyncio.TimerHandle):
 
 
 class StageLoop(base_events.BaseEventLoop):
-    """An event loop that plays. `after` is called after every callback."""
+    """An event loop that plays. `after` is called after every callback, with the life whose it was."""
 
     _stopping: bool
     """As asyncio's own."""
 
-    def __init__(self, rng: random.Random, after: Callable[[], None] = lambda: None) -> None:
+    def __init__(self, rng: random.Random, after: Callable[[Life | None], None] = lambda _: None) -> None:
         super().__init__()
         self._rng = rng
         self._dice = rng.random
@@ -231,7 +231,7 @@ class StageLoop(base_events.BaseEventLoop):
                 continue
             self.turns += 1
             handle.run()
-            self.after()
+            self.after(life)
 
     def _awaited(self) -> str:
         names = sorted(task.get_name() for task in asyncio.all_tasks(self))

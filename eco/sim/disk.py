@@ -69,11 +69,15 @@ class Volume:
     """Bytes that are free."""
     sync: float = SYNC
 
+    def data_sets(self) -> list[Files]:
+        """What is in use, set aside, or made ready."""
+        every = (self.files, *(aside.files for aside in self.asides.values()), *(s.files for s in self.sides.values()))
+        return [files for files in every if files is not None]
+
     def holds(self) -> set[str]:
         """The incarnations and the members whose data is here, or may yet be."""
-        every = (self.files, *(aside.files for aside in self.asides.values()), *(s.files for s in self.sides.values()))
         begun = {self.stamp.incarnation} if self.stamp is not None else set()
-        return begun | {files.member for files in every if files is not None}
+        return begun | {files.member for files in self.data_sets()}
 
     def wipe(self) -> None:
         """Nothing is on it any more."""

@@ -2,6 +2,9 @@
 
 It sees every disk, every process and every record at once, and it never looks at how a decision was made. What breaks
 a rule is a `Violation` with the trace's tail.
+
+No event goes unjudged. What a rule says of a state is looked at after each (`check`); what it says of a deed, the
+played world tells of before that has its effect; and I10 is the deadline of whoever waits (`Stage.until`).
 """
 
 from __future__ import annotations
@@ -23,6 +26,7 @@ if TYPE_CHECKING:
 
     from eco.core.decision import Decision
     from eco.core.model import Snapshot
+    from eco.sim.clock import Life
     from eco.sim.disk import Volume
     from eco.sim.etcd import Cluster, Entry, Files
     from eco.sim.machine import Machine
@@ -77,6 +81,10 @@ class Judge:
         self.acknowledged = 0
         self.stored: dict[str, Stored] = {}
         self._uploaded: dict[str, bytes] = {}
+        self._served: Entry | None = None
+        """The log that served when the judge looked last."""
+        self._copies: set[Files] = set()
+        """The data sets that there were then."""
 
     def violated(self, what: str) -> NoReturn:
         """Convict. What an agent makes of it, in whose callback this may be, is nobody's concern any more."""
@@ -92,7 +100,7 @@ class Judge:
         self._stage.fault = self._stage.fault or fault
         self._stage.trace.add(machine.name, "judge", f"the agent crashed: {fault!r}")
 
-    # ------------------------------------------------------------ I3, I8: what clients see
+    # ------------------------------------------------------------ I1, I3, I6, I8: what is so
 
     def acked(self, cluster: Cluster, entry: Entry) -> None:
         """A write was acknowledged."""
@@ -105,16 +113,39 @@ class Judge:
             self.violated(f"I8: revision {entry.revision} of {cluster.id} was another write before")
         self.ledger[entry.write] = entry.revision
 
-    def check(self) -> None:
-        """Look, after every event, who accepts writes."""
+    def check(self, by: Life | None) -> None:
+        """Look, after an event of this agent or of the world, who accepts writes, what it holds, and what is gone."""
         if self._stage.fault is not None:
             fault, self._stage.fault = self._stage.fault, None
             if isinstance(fault, Violation):
                 raise Violation(*fault.args) from None  # of the verdict itself its agent may yet make something else
             raise Violation(f"an agent crashed\n{self._stage.trace.tail()}") from fault
-        serving = [c.id for c in self._stage.clusters.values() if c.running and c.leads() is not None]
-        if len(serving) > 1 and not self.obeying:
-            self.violated(f"I3: {sorted(serving)} both accept writes")
+        before, self._copies = self._copies, {files for v in self._stage.volumes() for files in v.data_sets()}
+        if self.obeying:
+            return
+        serving = [c for c in self._stage.clusters.values() if c.running and c.leads() is not None]
+        if len(serving) > 1:
+            self.violated(f"I3: {sorted(c.id for c in serving)} both accept writes")
+        if serving:
+            self._serves(serving[0])
+        if by is not None and (gone := before - self._copies):
+            self._removed(by.name, gone)
+
+    def _serves(self, cluster: Cluster) -> None:
+        """It holds all that was acknowledged and not reported lost, and is at no earlier revision than was seen. A log
+        that has only grown since still does."""
+        log, before, self._served = cluster.committed, self._served, cluster.committed
+        if before is not None and log.holds(before):
+            return
+        if missing := set(self.ledger) - log.writes():
+            self.violated(f"I1: {len(missing)} acknowledged writes are missing in {cluster.id}")
+        if log.revision < (seen := max(self.meant, default=0)):
+            self.violated(f"I8: {cluster.id} serves at revision {log.revision}, and clients have seen {seen}")
+
+    def _removed(self, who: str, gone: set[Files]) -> None:
+        """No data set that an agent removes is the last one with an acknowledged write."""
+        if last := self.unheld() & {write for log in _readable(gone) for write in log.writes()}:
+            self.violated(f"I6: {who} removes the last copy of {len(last)} acknowledged writes")
 
     # ------------------------------------------------------------ I11, I6, I9: what agents do
 
@@ -411,7 +442,7 @@ class Judge:
 
     def unheld(self) -> set[int]:
         """The acknowledged writes that no disk and no sound snapshot holds any more: lost, whatever is founded next."""
-        logs = [log for volume in self._stage.volumes() for _, log in self.logs("", volume)]
+        logs = _readable(files for volume in self._stage.volumes() for files in volume.data_sets())
         logs += [self.stored[key].log for key in self._stage.sound_snapshots()]
         return set(self.ledger).difference(*(log.writes() for log in logs))
 
@@ -422,6 +453,10 @@ class Judge:
                 missing = set(self.ledger) - cluster.committed.writes()
                 if missing and not self.obeying:
                     self.violated(f"I1: {len(missing)} acknowledged writes are missing in {cluster.id}")
+
+
+def _readable(data_sets: Iterable[Files]) -> list[Entry]:
+    return [files.log for files in data_sets if files.log is not None and not files.rotten]
 
 
 def _number(charter: Charter) -> int:

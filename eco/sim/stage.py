@@ -44,6 +44,7 @@ if TYPE_CHECKING:
 
     from eco.core.model import Id, Snapshot
     from eco.sim.agent import Agent
+    from eco.sim.clock import Life
 
 TURN = (0.5, 1.5)
 """Seconds between two turns of a cluster that has a leader, from and to."""
@@ -200,10 +201,11 @@ class Stage:
         ]
         return "\n".join((*agents, *clusters))
 
-    def _after(self) -> None:
-        if len(self.trace.events) != self._events or self.fault is not None:
+    def _after(self, life: Life | None) -> None:
+        """A callback of an agent that leaves nothing in the trace has touched no disk and no etcd: it is no event."""
+        if life is None or len(self.trace.events) != self._events or self.fault is not None:
             self._events = len(self.trace.events)
-            self.judge.check()
+            self.judge.check(life)
 
     def _troubled(self, loop: asyncio.AbstractEventLoop, context: Mapping[str, object]) -> None:
         """A callback or a forgotten task ended with a fault. Of the dead nobody speaks."""
@@ -215,7 +217,7 @@ class Stage:
     def _close(self) -> None:
         """Let all that is begun come to its end, without any effect."""
         self.over = True
-        self.loop.after = lambda: None
+        self.loop.after = lambda _: None
         for agent in (*self.buried, *(m.agent for m in self.machines.values() if m.agent is not None)):
             agent.life.release(self.loop)
         tasks = asyncio.all_tasks(self.loop)
