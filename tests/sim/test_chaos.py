@@ -6,6 +6,7 @@ import logging
 import os
 import subprocess
 import sys
+from contextlib import nullcontext
 from typing import TYPE_CHECKING
 
 import pytest
@@ -13,6 +14,7 @@ from msgspec.structs import replace
 
 from eco.sim.__main__ import main
 from eco.sim.chaos import LATER, LENGTH, Fault, Plan, Played, drawn, play, shrunk
+from eco.sim.etcd import Entry
 from eco.sim.faults import LABELS
 from eco.sim.judge import Judge
 from eco.sim.script import of_plan
@@ -168,3 +170,45 @@ def test_disks_can_be_put_right_before_anything_is_founded() -> None:
 
     with stage.playing():
         stage.play(story())
+
+
+def test_the_judge_convicts_at_once_what_serves_without_an_acknowledged_write() -> None:
+    async def story(stage: Stage) -> None:
+        await stage.for_seconds(20)
+        cluster = serving(stage)
+        cluster.committed = cluster.committed.root
+        await stage.for_seconds(0)
+        pytest.fail("it has gone on")
+
+    with pytest.raises(Violation, match=r"I1: \d+ acknowledged writes are missing"):
+        told("a", story)
+
+
+def test_the_judge_convicts_at_once_what_serves_at_an_earlier_revision() -> None:
+    async def story(stage: Stage) -> None:
+        await stage.for_seconds(20)
+        cluster = serving(stage)
+        cluster.committed = Entry(None, *cluster.committed.rank, base=frozenset(cluster.committed.writes()))
+        await stage.for_seconds(0)
+        pytest.fail("it has gone on")
+
+    with pytest.raises(Violation, match=r"I8: \w+ serves at revision 1, and clients have seen"):
+        told("a", story)
+
+
+@pytest.mark.parametrize("copies", ["a", "abc"])
+def test_the_judge_convicts_an_agent_that_removes_a_copy_only_if_that_is_the_last(copies: str) -> None:
+    async def story(stage: Stage) -> None:
+        await stage.for_seconds(20)
+        a = stage.machines["a"]
+        assert a.agent is not None
+
+        def remove() -> None:
+            a.kill_etcd()
+            a.volume.wipe()
+
+        stage.loop.call_soon(remove, context=a.agent.life.context)
+        await stage.for_seconds(1)
+
+    with pytest.raises(Violation, match="I6: a removes the last copy") if copies == "a" else nullcontext():
+        told(copies, story)
