@@ -3,8 +3,9 @@
 It sees every disk, every process and every record at once, and it never looks at how a decision was made. What breaks
 a rule is a `Violation` with the trace's tail.
 
-No event goes unjudged. What a rule says of a state is looked at after each (`check`); what it says of a deed, the
-played world tells of before that has its effect; and I10 is the deadline of whoever waits (`Stage.until`).
+What a rule says of a state is looked at after every event (`check`); what it says of a deed, the played world tells of
+before that has its effect; and I10 is the deadline of whoever waits (`Stage.until`). A story in which a person
+overrules the agents sets `obeying`, and has to say by itself what may come of that.
 """
 
 from __future__ import annotations
@@ -120,21 +121,22 @@ class Judge:
             if isinstance(fault, Violation):
                 raise Violation(*fault.args) from None  # of the verdict itself its agent may yet make something else
             raise Violation(f"an agent crashed\n{self._stage.trace.tail()}") from fault
-        before, self._copies = self._copies, {files for v in self._stage.volumes() for files in v.data_sets()}
+        before, self._copies = self._copies, self._data_sets()
         if self.obeying:
             return
         serving = [c for c in self._stage.clusters.values() if c.running and c.leads() is not None]
         if len(serving) > 1:
             self.violated(f"I3: {sorted(c.id for c in serving)} both accept writes")
         if serving:
-            self._serves(serving[0])
+            self._check_service(serving[0])
         if by is not None and (gone := before - self._copies):
-            self._removed(by.name, gone)
+            self._check_removal(by.name, gone)
 
-    def _serves(self, cluster: Cluster) -> None:
+    def _check_service(self, cluster: Cluster) -> None:
         """It holds all that was acknowledged and not reported lost, and is at no earlier revision than was seen. A log
         that has only grown since still does."""
-        log, before, self._served = cluster.committed, self._served, cluster.committed
+        log, before = cluster.committed, self._served
+        self._served = log
         if before is not None and log.holds(before):
             return
         if missing := set(self.ledger) - log.writes():
@@ -142,10 +144,20 @@ class Judge:
         if log.revision < (seen := max(self.meant, default=0)):
             self.violated(f"I8: {cluster.id} serves at revision {log.revision}, and clients have seen {seen}")
 
-    def _removed(self, who: str, gone: set[Files]) -> None:
+    def _check_removal(self, who: str, gone: set[Files]) -> None:
         """No data set that an agent removes is the last one with an acknowledged write."""
         if last := self.unheld() & {write for log in _readable(gone) for write in log.writes()}:
             self.violated(f"I6: {who} removes the last copy of {len(last)} acknowledged writes")
+
+    def _data_sets(self) -> set[Files]:
+        """All on any disk. What was made ready for a claim counts once a generation is founded of it."""
+        founded = {charter.cluster_id for charter in self.charters.values()}
+        return {
+            files
+            for volume in self._stage.volumes()
+            for files in volume.data_sets()
+            if files.cluster in founded or all(side.files is not files for side in volume.sides.values())
+        }
 
     # ------------------------------------------------------------ I11, I6, I9: what agents do
 
@@ -442,7 +454,7 @@ class Judge:
 
     def unheld(self) -> set[int]:
         """The acknowledged writes that no disk and no sound snapshot holds any more: lost, whatever is founded next."""
-        logs = _readable(files for volume in self._stage.volumes() for files in volume.data_sets())
+        logs = _readable(self._data_sets())
         logs += [self.stored[key].log for key in self._stage.sound_snapshots()]
         return set(self.ledger).difference(*(log.writes() for log in logs))
 

@@ -212,3 +212,26 @@ def test_the_judge_convicts_an_agent_that_removes_a_copy_only_if_that_is_the_las
 
     with pytest.raises(Violation, match="I6: a removes the last copy") if copies == "a" else nullcontext():
         told(copies, story)
+
+
+def test_what_was_half_made_of_a_snapshot_that_has_rotted_since_is_no_copy() -> None:
+    async def story(stage: Stage) -> None:
+        await stage.for_seconds(100)
+        a = stage.machines["a"]
+
+        def ambush(label: str) -> None:
+            if label == "seal.restored":
+                a.ambush = None
+                a.lose_power()
+
+        a.ambush = ambush
+        wipe(a)
+        await stage.until(lambda _: a.ambush is None, WELL, "cut short")
+        for key in stage.snapshots:
+            stage.rot(key)
+        half = a.volume.sides[2].files
+        assert half in a.volume.data_sets()
+        a.power_on()
+        await stage.until(lambda _: half not in a.volume.data_sets(), WELL, "cleared away")
+
+    told("a", story, snapshots_every=60)
