@@ -32,8 +32,10 @@ from bench.duel import Duel, Result, table
 from bench.ground import SMOKE, Ground, Scale
 from bench.guarded import Guarded, Writes
 from bench.large import Large
+from bench.litestream import IdleLitestream, Requests
 from bench.patroni import IdlePatroni, MemoryPatroni
-from bench.recovery import Backup, DataLoss, FromStore, Puts, Replace, Rewriting, Survivor
+from bench.recovery import Backup, FromStore, Puts, Replace, Rewriting, Survivor
+from bench.sidecar import DataLoss
 from bench.sides import Pair
 from bench.simulated import Speed
 from bench.tail import Tail35, Tail36, Tail37
@@ -45,8 +47,8 @@ if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
 GROUNDS: Mapping[type[Ground], Sequence[type[Duel[Any]]]] = {
-    Pair: (Idle, Memory, IdlePatroni, MemoryPatroni, Restart, LeaderKill, PlannedStop, ColdStart),
-    Ground: (Birth, DataLoss, Speed, Tail35, Tail36, Tail37, Upgrade),
+    Pair: (Idle, Memory, IdlePatroni, MemoryPatroni, IdleLitestream, Restart, LeaderKill, PlannedStop, ColdStart),
+    Ground: (Birth, Requests, DataLoss, Speed, Tail35, Tail36, Tail37, Upgrade),
     Guarded: (Writes,),
     Large: (Survivor, Backup, Puts, Replace, FromStore, Rewriting, FromBucket),
     Shelf: (Upload,),

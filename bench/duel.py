@@ -28,16 +28,18 @@ G = TypeVar("G", bound=Ground)
 class Bar(Struct, frozen=True):
     """The most that eco's median may be: `times` the peer's, `plus` more than the peer's, `most` at all.
 
-    No single figure of eco's may be beyond `sane`, on whatever machine.
+    Where the `worst` counts, the highest figures stand for the medians. No single figure of eco's may be beyond `sane`,
+    on whatever machine.
     """
 
     sane: float
     times: float | None = None
     plus: float = inf
     most: float = inf
+    worst: bool = False
 
     def is_met(self, eco: float, peer: float) -> bool:
-        """Whether these medians are within it."""
+        """Whether these figures are within it."""
         return eco <= min(self.most, peer + self.plus, inf if self.times is None else peer * self.times)
 
     def __str__(self) -> str:
@@ -45,7 +47,7 @@ class Bar(Struct, frozen=True):
         parts = [f"{self.times:g} x"] if self.times is not None else []
         parts += [f"+{self.plus:g}"] if self.plus < inf else []
         parts += [f"{self.most:g}"] if self.most < inf else []
-        return f"<= {' and '.join(parts)}"
+        return f"{'max ' * self.worst}<= {' and '.join(parts)}"
 
 
 class Duel(ABC, Generic[G]):
@@ -122,9 +124,10 @@ class Result:
             duel.close()
 
     @property
-    def medians(self) -> tuple[float, float]:
-        """Eco's, and the peer's."""
-        return statistics.median(self.samples["eco"]), statistics.median(self.samples["peer"])
+    def judged(self) -> tuple[float, float]:
+        """What is held to the bar: eco's median, and the peer's; or their highest figures."""
+        eco, peer = self.samples["eco"], self.samples["peer"]
+        return (max(eco), max(peer)) if self.kind.bar.worst else (statistics.median(eco), statistics.median(peer))
 
     @property
     def is_sane(self) -> bool:
@@ -135,7 +138,7 @@ class Result:
         """For the JSON file."""
         told = {side: summary(figures) for side, figures in self.samples.items()}
         about = {"row": self.kind.row, "unit": self.kind.unit, "bar": str(self.kind.bar)}
-        counts = {"met": self.kind.bar.is_met(*self.medians), "n": len(self.samples["eco"])}
+        counts = {"met": self.kind.bar.is_met(*self.judged), "n": len(self.samples["eco"])}
         return {**about, **counts, **told, "samples": self.samples, "notes": self.notes}
 
 
@@ -150,7 +153,7 @@ def table(results: Iterable[Result]) -> str:
     """The figures for people, and below each duel what else was noted."""
     lines = [f"{'':4}{'':26}{'n':>4}{'median':>10}{'min':>10}{'max':>10}{'p99':>10}   ratio  bar"]
     for result in results:
-        (eco, peer), kind = result.medians, result.kind
+        (eco, peer), kind = result.judged, result.kind
         ratio = f"{eco / peer:8.2f}" if peer else f"{'':8}"
         verdict = f"{ratio}  {kind.bar}: {'met' if kind.bar.is_met(eco, peer) else 'MISSED'}"
         lines.append(_row(kind.row, f"{kind.name}, {kind.unit}", result.samples["eco"]) + verdict)

@@ -12,7 +12,6 @@ seconds, MB (of 10^6 bytes) a second of the database as it is, peak RSS in MB of
 from __future__ import annotations
 
 import os
-import random
 import resource
 import signal
 import statistics
@@ -23,10 +22,9 @@ from contextlib import contextmanager
 from itertools import pairwise
 from typing import TYPE_CHECKING
 
-from bench.duel import Bar, Duel, Turns
-from bench.ground import Ground
+from bench.duel import Bar, Turns
 from bench.large import LONG, Forced, Large, gone, served, tool
-from bench.sides import Story, agents, leads, probing
+from bench.sides import Story, leads, probing
 from bench.writers import DEADLINE
 from tests.e2e.gateway import NoAnswerError
 from tests.e2e.patience import eventually
@@ -35,9 +33,10 @@ from tests.e2e.processes import PROC, cpu_seconds
 from tests.e2e.recovery import destroy, others, power_off, revive
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Mapping, Sequence
+    from collections.abc import Iterator, Sequence
     from pathlib import Path
 
+    from bench.ground import Ground
     from tests.e2e.gateway import Etcd
     from tests.e2e.harness import Node
 
@@ -413,37 +412,6 @@ class Rewriting(Turns[Large]):
             begun = time.monotonic()
             time.sleep(WHILE)
             return slowest(log, begun, begun + WHILE)
-
-
-class DataLoss(Duel[Ground]):
-    """Seconds of acknowledged writes that are lost with every disk at a random moment, under 500 puts a second; the
-    peer: the interval between two snapshots."""
-
-    name = "data-loss"
-    row = "B10"
-    bar = Bar(plus=2, sane=30)
-    long = True
-
-    def round(self, _order: Sequence[str]) -> Mapping[str, float]:
-        interval = self.ground.scale.interval
-        directory = self.ground.sub()
-        fleet = agents(directory, {"snapshot": {"interval": f"{interval}s"}})
-        fleet.ledger.rate = self.ground.scale.rate
-        try:
-            fleet.start()
-            self.ground.settled(lambda: fleet.healthy(LONG))
-            fleet.load()
-            time.sleep(random.uniform(1, 2) * interval)  # noqa: S311 - no secret
-            dead = destroy(fleet.nodes.values())
-            fleet.start()
-            fleet.ledger.resumed(dead, LONG)
-            fleet.healthy(LONG)
-            lost = fleet.settle()
-            self.note(lost_writes=len(lost))
-            return {"eco": dead - min((put.ended for put in lost), default=dead), "peer": interval}
-        finally:
-            fleet.close()
-            gone([directory])
 
 
 def whole(newcomer: Etcd, known: str, another: Etcd) -> float:

@@ -6,6 +6,7 @@ nothing of the difference.
 
 from __future__ import annotations
 
+import shutil
 import signal
 import subprocess
 import sys
@@ -201,6 +202,11 @@ def agents(directory: Path, extra: Mapping[str, Any] | None = None) -> Fleet:
         fleet.add(name, extra=merged(TIMINGS, extra or {}))
     fleet.group.publish()
     return fleet
+
+
+def unbuildable() -> str:
+    """Why a peer that is written in Go cannot be had; "" when it can."""
+    return "" if shutil.which("go") else "its peer is built with Go, which is not installed"
 
 
 def kill(pid: int | None) -> None:

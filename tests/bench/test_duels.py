@@ -57,3 +57,12 @@ def test_a_missed_bar_is_called_missed_and_a_figure_beyond_reason_fails_the_run(
     assert "<= 1.2 x: MISSED" in table([result])
     assert not result.is_sane
     assert result.document()["met"] is False
+
+
+def test_one_bad_round_misses_a_bar_for_the_worst() -> None:
+    class Strict(Race):
+        bar = Bar(most=1.5, sane=9, worst=True)
+
+    result = Result(Strict, {"eco": [1.0, 1.0, 2.0], "peer": [1.0, 1.0, 1.0]})
+
+    assert "max <= 1.5: MISSED" in table([result])

@@ -286,7 +286,7 @@ TRACES = (
             Edit("eco/agent/loop.py", "if age > PLAN_AGE:", "if False:"),
             Edit("eco/agent/act.py", "async with asyncio.timeout(DEADLINE):", "async with asyncio.timeout(None):"),
         ),
-        (f"{MEMBERS}an_agent_that_was_paused_for_long_does_not_finish_the_removal_that_it_had_begun_trace18",),
+        (f"{MEMBERS}an_agent_paused_for_long_does_not_finish_the_removal_that_it_had_begun_row7_trace18",),
     ),
     mutant(
         "19: who is frozen stays frozen until his number is founded",

@@ -1,4 +1,4 @@
-"""One fault at a time, held to the deadlines of its row in docs/faults.md, in the time of the stage."""
+"""One fault at a time, by its row in docs/faults.md, held to deadlines of its own in the time of the stage."""
 
 from __future__ import annotations
 

@@ -100,7 +100,7 @@ def test_of_two_that_are_told_to_stop_one_waits_for_the_other_trace17() -> None:
     told("abc", story)
 
 
-def test_an_agent_that_was_paused_for_long_does_not_finish_the_removal_that_it_had_begun_trace18() -> None:
+def test_an_agent_paused_for_long_does_not_finish_the_removal_that_it_had_begun_row7_trace18() -> None:
     """d waits to replace the silent c, and is not needed any more when the leader's agent wakes."""
 
     async def story(stage: Stage) -> None:

@@ -166,7 +166,7 @@ class Fails(MemoryStore):
         return await super().create(key, data)
 
 
-async def test_data_without_manifest_is_nothing_for_a_day_and_then_an_orphan(taken: Taken) -> None:
+async def test_data_without_manifest_is_nothing_for_a_day_and_then_an_orphan_row29(taken: Taken) -> None:
     vault = Vault(Fails())
     with pytest.raises(Unavailable, match="the store is gone"):
         await vault.save(taken.raw)
