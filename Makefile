@@ -153,6 +153,7 @@ docs: | $(UV) ## the documentation as a site, in dist/docs; every link has to le
 
 .PHONY: bench
 bench: setup ## eco and its peers side by side (ARGS="--quick", ARGS="--only birth backup")
+	@$(BIN)/python -m bench $(ARGS) --help >/dev/null # a mistake in ARGS is told before anything is built
 	@$(MAKE) etcd ETCD_VERSIONS="$(EVERY_ETCD)"
 	$(UV) sync --locked --quiet --group bench
 	$(BIN)/python -m bench $(ARGS)

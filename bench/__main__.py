@@ -41,6 +41,7 @@ from bench.simulated import Speed
 from bench.tail import Tail35, Tail36, Tail37
 from bench.upgrade import Upgrade
 from eco.etcd import install
+from eco.sim.__main__ import count_of
 from tests.e2e.processes import PROC, etcd_binary
 
 if TYPE_CHECKING:
@@ -78,12 +79,14 @@ class Report:
         self.file, self.about = file, told
         self.results: dict[str, Result] = {}
         if file.exists():
-            kept = json.loads(file.read_text())
-            if kept["about"] != told:
-                sys.exit(f"{file} holds figures of {kept['about']}: this is {told}")
-            self.results = {
-                name: Result(KINDS[name], one["samples"], one["notes"]) for name, one in kept["duels"].items()
-            }
+            try:
+                kept = json.loads(file.read_text())
+                theirs, duels = kept["about"], kept["duels"].items()
+                self.results = {name: Result(KINDS[name], one["samples"], one["notes"]) for name, one in duels}
+            except (OSError, ValueError, LookupError, TypeError) as fault:
+                sys.exit(f"{file} holds no figures of an earlier run ({fault}): name a file that is not there yet")
+            if theirs != told:
+                sys.exit(f"{file} holds figures of {theirs}: this is {told}")
 
     def add(self, kind: type[Duel[Any]], ground: Ground, rounds: int) -> None:
         """Fight so many rounds more; what is done is kept, however the rest ends."""
@@ -107,8 +110,8 @@ def main() -> int:
     """Run what was asked for, and tell it as a table and as JSON; 1 when something is beyond reason."""
     parser = argparse.ArgumentParser(prog="python -m bench", description="eco and its peers side by side")
     parser.add_argument("--only", choices=KINDS, nargs="+", default=list(KINDS), metavar="NAME", help=", ".join(KINDS))
-    parser.add_argument("--n", type=int, help="rounds of each; 20, or 3 where it has to be quick")
-    parser.add_argument("--size", type=int, default=512, help="MiB that are written into the large database")
+    parser.add_argument("--n", type=count_of, help="rounds of each; 20, or 3 where it has to be quick")
+    parser.add_argument("--size", type=count_of, default=512, help="MiB that are written into the large database")
     parser.add_argument("--json", type=Path, help="keep all samples there, and count those that it holds; else in dist")
     parser.add_argument("--quick", action="store_true", help="a smoke test of a few minutes")
     asked = parser.parse_args()

@@ -52,9 +52,9 @@ def outcome(seed: int) -> Outcome:
 
 
 def count_of(text: str) -> int:
-    """A number from 1 on: a run of no seeds would pass."""
-    if int(text) < 1:
-        raise argparse.ArgumentTypeError("it has to be 1 or more")
+    """A number from 1 on: a run of nothing would pass."""
+    if not text.isdecimal() or int(text) < 1:
+        raise argparse.ArgumentTypeError("it has to be a whole number, 1 or more")
     return int(text)
 
 
@@ -63,9 +63,11 @@ def main() -> int:
     parser = argparse.ArgumentParser(prog="python -m eco.sim", description=__doc__)
     parser.add_argument("--seeds", type=count_of, default=200, help="how many")
     parser.add_argument("--first", type=int, default=0, help="the first seed")
-    parser.add_argument("--minutes", type=float, default=0.0, help="play on until so much time is over instead")
+    parser.add_argument("--minutes", type=count_of, help="play on until so much time is over instead")
     parser.add_argument("--processes", type=count_of, default=os.cpu_count())
-    parser.add_argument("--replay", type=int, help="play this seed alone, and show the end of what happens")
+    parser.add_argument(
+        "--replay", type=int, help="play this seed alone, and show its plan, and its digest or how it fails"
+    )
     parser.add_argument("--shrink", type=int, help="write a scenario of the faults that this failing seed needs")
     asked = parser.parse_args()
     logging.disable()

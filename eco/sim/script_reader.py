@@ -46,8 +46,10 @@ CLAUSES = ("for", "within", "at", "dice")
 RESERVED = frozenset((ALL, "and", "says", "healthy", "generation", "nothing", "some", *CLAUSES))
 """Words that name no machine."""
 SPAN = Duration("s")
-END = "---"
-"""With this a line begins below which the transcript stands."""
+HEAD = "--- what the agents saw, decided and why (written by eco rehearse --update)"
+FOOT = "--- end of the transcript"
+TRANSCRIPT = re.compile(rf"^{re.escape(HEAD)}\s*?\n(.*?)(?:^{FOOT}\s*?$\n?|\Z)", re.MULTILINE | re.DOTALL)
+"""What stands between these two lines; all else in a file is the scenario."""
 RECOVERIES = ("safest", "available")
 OTHERS = ("begin healthy", "wait", "expect", "resize", "recover", "fault")
 HEADS = ("machines", "seed", "with")
@@ -61,9 +63,9 @@ def read(text: str) -> Script:
     return _Reader().read(text)
 
 
-def story(text: str) -> str:
-    """What a file says, without the transcript that may stand below."""
-    return re.split(rf"^{END}.*$", text, maxsplit=1, flags=re.MULTILINE)[0]
+def _story(text: str) -> str:
+    """What a file says, with empty lines in the place of its transcript."""
+    return TRANSCRIPT.sub(lambda found: "\n" * found[0].count("\n"), text)
 
 
 class _Trouble(Exception):
@@ -129,7 +131,7 @@ class _Reader:
     problems: list[Problem] = field(default_factory=list)
 
     def read(self, text: str) -> Script:
-        for number, line in enumerate(story(text).splitlines(), 1):
+        for number, line in enumerate(_story(text).splitlines(), 1):
             if line.startswith("#") and not self.title and not self.there:
                 self.title = line.strip("# ")
             self._line(number, line)
@@ -235,6 +237,8 @@ class _Reader:
         claim = self._claim(words)
         within = _span(words) if words.has("within") else None
         during = _span(words) if within is None and words.has("for") else None
+        if during == 0:
+            raise _Trouble("", "nothing is seen in no time: write a longer one, or `within 0s` for this instant")
         return Expect(claim, within, during)
 
     def _claim(self, words: _Words) -> Claim:

@@ -33,6 +33,7 @@ from eco.sim.stage import MOMENT, SNAPSHOTS_EVERY, Stage, seeded, serving
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
 
+    from eco.core.decision import Decision
     from eco.core.model import Charter, Observation, Origin
     from eco.sim.machine import Machine
     from eco.sim.script import Claim, Script, Sentence, Settings
@@ -138,6 +139,11 @@ def policy(settings: Settings) -> Policy:
     )
 
 
+def _shown(machine: Machine) -> Decision | None:
+    """What its status page tells; one that stands still has none."""
+    return machine.agent.decision if machine.agent is not None and machine.answers else None
+
+
 def _calm(seed: int, what: str) -> random.Random:
     return Calm(f"{what} of {seed}")
 
@@ -223,12 +229,12 @@ class _Player:
                 assert_never(claim)
 
     def _situation(self, machine: Machine) -> str:
-        agent = machine.agent
-        return agent.decision.situation.value if agent is not None and agent.decision is not None else ""
+        decision = _shown(machine)
+        return decision.situation.value if decision is not None else ""
 
     def _because(self, machine: Machine) -> str:
-        agent = machine.agent
-        return agent.decision.because if agent is not None and agent.decision is not None else ""
+        decision = _shown(machine)
+        return decision.because if decision is not None else ""
 
     # ------------------------------------------------------------ what is told
 

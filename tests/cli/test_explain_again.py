@@ -288,13 +288,22 @@ async def test_lines_that_are_no_decisions_are_told_with_their_number_and_hide_n
     result = await eco("explain", tmp_path / "j")
 
     assert result.exit_code == 0
-    assert "2 decisions: 2 as then." in result.stdout
+    assert "2 decisions: 2 as then. Lines that are left out: 4." in result.stdout
     assert [line.split(" is left out: ") for line in result.stderr.splitlines()] == [
         ["eco: j:1", "it is not JSON"],
         ["eco: j:3", "its format version is 2, and this eco reads 1"],
         ["eco: j:5", "it is no decision"],
         ["eco: j:7", "it is not JSON (it has no end: it was torn while it was written)"],
     ]
+
+
+async def test_a_journal_without_a_decision_does_not_pass(eco: Eco, tmp_path: Path) -> None:
+    (tmp_path / "j").touch()
+
+    result = await eco("explain", tmp_path / "j")
+
+    assert result.exit_code == 1
+    assert "there is no decision to compare" in result.stderr
 
 
 async def test_the_operators_word_is_nobodys_decision(eco: Eco, tmp_path: Path) -> None:

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from eco.cli.rehearsing.transcript import HEAD
+from eco.sim.script_reader import HEAD
 
 if TYPE_CHECKING:
     from tests.cli.conftest import Eco
@@ -123,3 +123,39 @@ async def test_a_file_that_cannot_be_written_is_told_in_a_sentence(eco: Eco) -> 
 
     assert told.exit_code == 1
     assert "cannot be written: " in told.stderr
+
+
+async def test_what_is_written_below_a_transcript_is_played_and_kept(eco: Eco, tmp_path: Path) -> None:
+    file = tmp_path / "s.txt"
+    file.write_text(STORY)
+    await eco("rehearse", file, "--update")
+    text = file.read_text()
+
+    file.write_text(f"{text}expect generation 9 within 1s\n")
+    wrong = await eco("rehearse", file, "--update")
+    file.write_text(f"{text}expect generation 1\n")
+    right = await eco("rehearse", file, "--update")
+
+    assert (wrong.exit_code, right.exit_code) == (1, 0)
+    assert f"line {len(text.splitlines()) + 1}: not within 1 s" in wrong.stderr
+    assert file.read_text().startswith(f"{STORY}\nexpect generation 1\n\n{HEAD}\n")
+
+
+@pytest.mark.parametrize(
+    ("then", "options", "code"),
+    [
+        ("---- now the fault\nwipe a", (), 78),
+        ("expect a FROZEN for 0s", (), 78),
+        ("stall a\nexpect a SERVING for 1s", (), 1),
+        ('stall a\nexpect a says "serving" within 1s', (), 1),
+        ("", ("--seed", "4"), 2),
+    ],
+)
+async def test_no_transcript_is_written_of_what_would_pass_unseen(
+    eco: Eco, tmp_path: Path, then: str, options: tuple[str, ...], code: int
+) -> None:
+    file = tmp_path / "s.txt"
+    file.write_text(f"{STORY}{then}\n")
+
+    assert (await eco("rehearse", file, "--update", *options)).exit_code == code
+    assert file.read_text() == f"{STORY}{then}\n"

@@ -36,8 +36,9 @@ def _sound(mutants: Iterable[Mutant]) -> list[Job]:
 def main(words: list[str]) -> int:
     """1 when a mutant survives."""
     chosen = {m.name: m for m in MUTANTS if not words or any(word in m.name for word in words)}
-    if not chosen:
-        _say(f"no mutant has any of these in its name: {', '.join(words)}")
+    if unknown := [word for word in words if not any(word in name for name in chosen)]:
+        names = "".join(f"  {m.name}\n" for m in MUTANTS)
+        _say(f"{names}none of these mutants has in its name: {', '.join(unknown)}")
         return 1
     began, caught, survived = time.monotonic(), 0, 0
     jobs = [(m.name, m.edits, m.caught_by) for m in chosen.values()]

@@ -23,7 +23,7 @@ expect healthy all
 expect generation 2 from survivor within 2m
 recover without b accepting loss
 
---- what happened
+--- what the agents saw, decided and why (written by eco rehearse --update)
 nonsense
 """
 

@@ -49,5 +49,9 @@ def rehearse(
         return
     if not files:
         raise typer.BadParameter("name a scenario", param_hint="FILE")
+    if update and seed is not None:
+        raise typer.BadParameter(
+            f"a transcript is of its file alone: write `seed {seed}` into that", param_hint="--seed"
+        )
     code = playing.play(files, output, seed=seed, update=update)
     raise typer.Exit(code)

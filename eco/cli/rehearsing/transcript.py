@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING
 
 from eco.cli.replay import seen
 from eco.sim.script import Begin
-from eco.sim.script_reader import END, story
+from eco.sim.script_reader import FOOT, HEAD, TRANSCRIPT
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
@@ -19,7 +19,6 @@ if TYPE_CHECKING:
     from eco.sim.script import Script
     from eco.sim.script_stage import Rehearsed, Told
 
-HEAD = f"{END} what the agents saw, decided and why (written by eco rehearse --update)"
 PROGRESS = re.compile(r"\d%")
 NUMBERS = (
     (re.compile(r"snapshots/\S+?\.db\.zst"), "snapshots/…"),
@@ -65,9 +64,9 @@ def _plain(text: str) -> str:
 
 def recorded(text: str) -> tuple[str, ...]:
     """The transcript that stands in a file; nothing where there is none."""
-    return tuple(text[len(story(text)) :].splitlines()[1:])
+    return tuple(found[1].splitlines()) if (found := TRANSCRIPT.search(text)) else ()
 
 
 def updated(text: str, lines: Iterable[str]) -> str:
-    """The file with this transcript in the place of its own."""
-    return "\n".join((story(text).rstrip(), "", HEAD, *lines, ""))
+    """The file with this transcript at its end, and without the one that it had."""
+    return "\n".join((TRANSCRIPT.sub("", text).rstrip(), "", HEAD, *lines, FOOT, ""))

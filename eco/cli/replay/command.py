@@ -81,6 +81,8 @@ def replay(path: Path, choosing: Choosing, output: Output, *, facts: bool) -> No
     shown.end()
     if shown.counted[Verdict.OTHERWISE]:
         raise typer.Exit(Exit.DIFFERENT)
+    if not chosen:
+        fail("there is no decision to compare")
     if shown.counted[Verdict.UNCERTAIN] and not shown.counted[Verdict.SAME]:
         fail("not one of these decisions can be compared")
 
@@ -122,7 +124,8 @@ class Shown:
             say_json({"decisions": self._documents, "skipped": self._skipped, "counted": told})
         else:
             parts = [f"{self.counted[each]} {COUNTED[each]}" for each in Verdict if self.counted[each]]
-            say(f"{self.counted.total()} decisions{': ' if parts else ''}{', '.join(parts)}.")
+            left_out = f" Lines that are left out: {len(self._skipped)}." if self._skipped else ""
+            say(f"{self.counted.total()} decisions{': ' if parts else ''}{', '.join(parts)}.{left_out}")
         for gap, places in list(self._gaps.items())[:MOST_GAPS]:
             more = f" and {len(places) - 1} more lines" if len(places) > 1 else ""
             warn(f"eco: {printable(str(places[0]))}{more}: {printable(gap)}")
