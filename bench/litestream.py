@@ -7,6 +7,7 @@ It is built with Go when it is first needed, and runs with its default timings.
 
 from __future__ import annotations
 
+import os
 import sqlite3
 import subprocess
 import time
@@ -42,7 +43,8 @@ def litestream(home: Path, replica: Mapping[str, object]) -> Iterator[int]:
         connection.execute("CREATE TABLE one (key)")
     file.write_text(yaml.safe_dump({"dbs": [{"path": str(database), "replica": dict(replica)}]}))
     argv = [aws.built(LITESTREAM), "replicate", "-config", file]
-    with log.open("wb") as out, subprocess.Popen(argv, stdout=out, stderr=out) as process:
+    keys = {name: os.environ[name] for name in ("AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY")}
+    with log.open("wb") as out, subprocess.Popen(argv, env=keys, stdout=out, stderr=out) as process:
         try:
             eventually(lambda: "snapshot complete" in log.read_text(), PATIENCE, "it is stored", explain=log.read_text)
             yield process.pid

@@ -761,6 +761,12 @@ class Fleet:
         """Give back the disk space."""
         shutil.rmtree(self.directory, ignore_errors=True)
 
+    def elections(self) -> set[int]:
+        """The terms that were won because a leader was missed, and not handed over, by etcd's logs (raft.go)."""
+        said = "".join(log.read_text(errors="replace") for node in self.nodes.values() for log in node.logs())
+        handed_over = {int(term) + 1 for term in re.findall(r"\[term (\d+)\] received MsgTimeoutNow", said)}
+        return {int(term) for term in re.findall(r"became leader at term (\d+)", said)} - handed_over
+
     def expect_panics(self, pattern: str) -> None:
         """Lines that match are part of this scenario."""
         self.expected_panics.append(re.compile(pattern))

@@ -12,9 +12,9 @@ from eco.errors import Unavailable
 from eco.etcd import install
 from tests.e2e.gateway import CLIENT_PORT
 from tests.e2e.harness import UNHEALTHY_TTL, Fleet, Node
-from tests.e2e.patience import eventually, throughout
+from tests.e2e.patience import CROWDED, eventually, throughout
 from tests.e2e.recovery import others
-from tests.e2e.test_new_settings import ALL_IN_TURN, ELECTION, has
+from tests.e2e.test_new_settings import ALL_IN_TURN, has
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -75,14 +75,15 @@ def all_run(fleet: Fleet, version: str) -> None:
 
 def test_etcd_goes_up_two_minor_versions_and_one_back_under_load_row47(new_fleet: Callable[..., Fleet]) -> None:
     fleet = new_fleet(extra={"etcd": {"binary": binary(OLD)}}).born()
-    ids, since = fleet.ids(), fleet.ledger.flowing()
+    ids, elections, since = fleet.ids(), fleet.elections(), fleet.ledger.flowing()
 
     for version in (NEW, NEWEST):
         all_run(fleet, version)
         fleet.ledger.flowing()
     gap = fleet.ledger.longest_gap(since)
     fleet.timeline.note(f"the longest gap between two acknowledged writes: {gap:.3f} s")
-    assert gap < ELECTION
+    assert fleet.elections() == elections
+    assert gap < CROWDED
 
     finds(fleet, NEW, *fleet.nodes.values())
     fleet["b"].says("unless it was told to: etcdctl downgrade enable 3.6.0", within=20)
@@ -115,8 +116,7 @@ def test_etcd_is_upgraded_by_its_agents_in_turn_and_an_older_one_is_refused_with
     new_fleet: Callable[..., Fleet],
 ) -> None:
     fleet = new_fleet(extra={"etcd": {"binary": binary(OLD)}}).born()
-    ids = fleet.ids()
-    since = fleet.ledger.flowing()
+    ids, elections, since = fleet.ids(), fleet.elections(), fleet.ledger.flowing()
     finds(fleet, NEW, *fleet.nodes.values())
     eventually(
         lambda: all(has(node, binary(NEW)) for node in fleet.nodes.values()),
@@ -126,7 +126,8 @@ def test_etcd_is_upgraded_by_its_agents_in_turn_and_an_older_one_is_refused_with
     )
     fleet.healthy(within=20)
     fleet.ledger.flowing()
-    assert fleet.ledger.longest_gap(since) < ELECTION
+    assert fleet.elections() == elections
+    assert fleet.ledger.longest_gap(since) < CROWDED
     assert fleet.ids() == ids
     node = fleet["b"]
     eventually(lambda: cluster_version(node) == "3.6.0", 20, "the cluster knows that it is upgraded")

@@ -40,7 +40,7 @@ def test_a_killed_follower_comes_back_with_its_data_and_nobody_notices_row1(trio
 
 
 def test_a_killed_leader_costs_one_election_and_comes_back_row2(trio: Fleet) -> None:
-    leader, ids = trio.leader(), trio.ids()
+    leader, ids, elections = trio.leader(), trio.ids(), trio.elections()
     since = trio.ledger.flowing()
 
     leader.kill_etcd()
@@ -48,6 +48,7 @@ def test_a_killed_leader_costs_one_election_and_comes_back_row2(trio: Fleet) -> 
     trio.ledger.resumed(since, within=3)
     leader.serves(within=5)
     trio.healthy(within=10)
+    assert trio.elections() - elections
     assert trio.ledger.longest_gap(since) < 3 * CROWDED
     assert trio.ids() == ids
 
