@@ -33,6 +33,8 @@ if TYPE_CHECKING:
 
 LITESTREAM = "github.com/benbjohnson/litestream/cmd/litestream"
 HOUR = 3600
+LOOKS = 15.0
+"""Seconds between two looks at the group and the store: a shorter round may see none."""
 
 
 @contextmanager
@@ -104,7 +106,8 @@ class Requests(Duel[Ground]):
             self._open = begun.pop_all()
 
     def round(self, _order: Sequence[str]) -> Mapping[str, float]:
-        window, lists = self.ground.scale.window, (self.fleet.cloud.calls, self.ours.seen, self.theirs.seen)
+        window = max(self.ground.scale.window, LOOKS)
+        lists = (self.fleet.cloud.calls, self.ours.seen, self.theirs.seen)
         before = [len(each) for each in lists]
         time.sleep(window)
         provider, store, peer = ((len(each) - n) * HOUR / window for each, n in zip(lists, before, strict=True))
