@@ -26,7 +26,7 @@ from tests.e2e.on_aws import BUCKET, S3_PORT, OnAws
 from tests.e2e.patience import eventually
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Mapping, Sequence
+    from collections.abc import Iterator, Mapping, Sequence, Sized
     from pathlib import Path
 
     from bench.sides import Pair
@@ -44,7 +44,7 @@ def litestream(home: Path, replica: Mapping[str, object]) -> Iterator[int]:
     with closing(sqlite3.connect(database)) as connection:
         connection.execute("CREATE TABLE one (key)")
     file.write_text(yaml.safe_dump({"dbs": [{"path": str(database), "replica": dict(replica)}]}))
-    argv = [aws.built(LITESTREAM), "replicate", "-config", file]
+    argv = [str(aws.built(LITESTREAM)), "replicate", "-config", str(file)]
     keys = {name: os.environ[name] for name in ("AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY")}
     with log.open("wb") as out, subprocess.Popen(argv, env=keys, stdout=out, stderr=out) as process:
         try:
@@ -107,7 +107,7 @@ class Requests(Duel[Ground]):
 
     def round(self, _order: Sequence[str]) -> Mapping[str, float]:
         window = max(self.ground.scale.window, LOOKS)
-        lists = (self.fleet.cloud.calls, self.ours.seen, self.theirs.seen)
+        lists: tuple[Sized, ...] = (self.fleet.cloud.calls, self.ours.seen, self.theirs.seen)
         before = [len(each) for each in lists]
         time.sleep(window)
         provider, store, peer = ((len(each) - n) * HOUR / window for each, n in zip(lists, before, strict=True))

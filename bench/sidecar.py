@@ -35,7 +35,7 @@ ETCDBRCTL = "github.com/gardener/etcd-backup-restore"
 @contextmanager
 def sidecar(program: Path, home: Path, address: str, interval: int) -> Iterator[None]:
     """Have it store a snapshot of this member below `home`, and then a delta every `interval` seconds; kill it."""
-    argv = [program, "snapshot", f"--endpoints={ports_of(address)[0]}", f"--delta-snapshot-period={interval}s"]
+    argv = [str(program), "snapshot", f"--endpoints={ports_of(address)[0]}", f"--delta-snapshot-period={interval}s"]
     argv += ["--storage-provider=Local", f"--snapstore-temp-directory={home / 'temporary'}"]
     log = home / "log"
     with log.open("wb") as out, subprocess.Popen(argv, env={"HOME": str(home)}, stdout=out, stderr=out) as process:
