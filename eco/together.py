@@ -21,5 +21,6 @@ async def together(questions: Iterable[Coroutine[object, object, T]]) -> tuple[T
     try:
         return tuple(await asyncio.gather(*asked))
     finally:
-        if unanswered := [task for task in asked if task.cancel()]:
+        # `gather` passes a cancellation on, and a second one would end a task in the middle of its clean-up.
+        if unanswered := [task for task in asked if not task.done() and (task.cancelling() or task.cancel())]:
             await asyncio.wait(unanswered)

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import os
 import re
 import shutil
 import socket
@@ -18,6 +17,7 @@ from tests.e2e.gateway import NoAnswerError
 from tests.e2e.harness import CONFIG_EXIT, environment, fingerprint
 from tests.e2e.patience import eventually
 from tests.e2e.processes import cpu_seconds
+from tests.small_disks import needs_mount, small_disk
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
@@ -264,20 +264,6 @@ def test_an_etcd_that_is_too_old_is_refused_and_changes_nothing(stopped: Fleet, 
 
 
 # ---------------------------------------------------------------- disks
-
-
-@contextmanager
-def small_disk(directory: Path, size: str) -> Iterator[None]:
-    """A file system of its own below the directory, with this size."""
-    directory.mkdir(parents=True, exist_ok=True)
-    subprocess.run(["mount", "-t", "tmpfs", "-o", f"size={size}", "tmpfs", str(directory)], check=True)
-    try:
-        yield
-    finally:
-        subprocess.run(["umount", "-l", str(directory)], check=True)
-
-
-needs_mount = pytest.mark.skipif(os.geteuid() != 0, reason="mounting a small disk needs root")
 
 
 @needs_mount

@@ -1,8 +1,11 @@
 from __future__ import annotations
 
+import asyncio
 import secrets
 import shutil
+import time
 from collections import Counter
+from contextlib import suppress
 from typing import TYPE_CHECKING
 
 import grpc.aio
@@ -12,10 +15,12 @@ from msgspec.structs import replace
 from eco.errors import Corrupt, Unavailable
 from eco.etcd import bolt, ids, install
 from eco.etcd.restore import BUMP
+from tests.e2e.processes import PROC
 from tests.etcd import bench
 from tests.etcd.bbolt import File, elsewhere, facts, inline, revision
 from tests.etcd.servers import Server, founders, output, serving, until
 from tests.etcd.stored import fingerprint
+from tests.small_disks import needs_mount, small_disk
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -260,3 +265,54 @@ async def test_the_power_may_be_cut_before_every_effect(bench: Bench) -> None:
 
     assert await bench.restore(db, server, lossy=True) == whole
     assert {"restore.clear", "restore.run", "restore.settle", "restore.done.rename"} <= set(labels)
+
+
+@needs_mount
+async def test_a_disk_that_is_full_at_whatever_point_says_nothing_about_the_snapshot(bench: Bench) -> None:
+    """Were it called corrupt, an older one would be restored."""
+    db, disk, page = await bench.snapshot(), bench.home / "disk", 4096
+    server = Server(bench.binaries.etcd, "again", bench.addresses.fresh(), disk / "again")
+    with small_disk(disk, "1g"):
+        whole = await bench.restore(db, server, lossy=True)
+
+    async def fits(pages: int) -> bool:
+        with small_disk(disk, str(pages * page)):
+            try:
+                assert await bench.restore(db, server, lossy=True) == whole
+            except Unavailable:
+                assert not whole.member.exists()
+                return False
+            bolt.check(whole.member / "snap" / "db")
+            return True
+
+    too_few, enough = 1, 1 << 16
+    while enough - too_few > 1:
+        half = (too_few + enough) // 2
+        too_few, enough = (too_few, half) if await fits(half) else (half, enough)
+
+    assert not any([await fits(pages) for pages in range(1, 24)])
+    assert {await fits(pages) for pages in (*range(enough - 16, enough), 2 * enough)} == {False, True}
+
+
+def works_in(process: Path, directory: Path) -> bool:
+    with suppress(OSError):
+        return (process / "cwd").readlink() == directory
+    return False
+
+
+async def test_a_restore_that_is_cancelled_at_whatever_time_leaves_nothing_at_work(bench: Bench) -> None:
+    db, server = await bench.snapshot(), bench.fresh()
+    begun = time.monotonic()
+    whole = await bench.restore(db, server, lossy=True)
+    took, tasks = time.monotonic() - begun, asyncio.all_tasks()
+
+    for step in range(20):
+        shutil.rmtree(server.directory, ignore_errors=True)
+        with suppress(TimeoutError):
+            await asyncio.wait_for(bench.restore(db, server, lossy=True), took * step / 20)
+        assert asyncio.all_tasks() == tasks
+        assert not [pid for pid in PROC.glob("[0-9]*") if works_in(pid, server.directory)]
+        if whole.member.exists():
+            assert bolt.read(whole.member / "snap" / "db").revision == whole.revision
+
+    assert await bench.restore(db, server, lossy=True) == whole

@@ -377,6 +377,13 @@ FOUND = (
         "tests/sim/test_ordinary_life.py::test_a_deposed_leader_that_alone_survives_tells_that_its_last_entries_may_hide_others",
     ),
     mutant(
+        "found: a second cancellation ends the clean-up of a restore",
+        "eco/together.py",
+        "(task.cancelling() or task.cancel())",
+        "task.cancel()",
+        "tests/test_together.py::test_who_is_cancelled_waits_until_every_question_has_cleaned_up",
+    ),
+    mutant(
         "found: a question that fails leaves who asked it cancelled, as a task group does before Python 3.13",
         "eco/together.py",
         "    finally:\n",
