@@ -272,7 +272,7 @@ def test_without_a_disk_and_without_a_snapshot_nothing_is_begun(new_fleet: Calla
     destroy(fleet.nodes.values())
     for file in snapshots(fleet):
         file.unlink()
-        file.with_name(file.name.replace(".db.zst", ".json")).unlink()
+        file.with_name(file.name.replace(".db.zst", ".json")).unlink(missing_ok=True)  # the end may have come between
 
     fleet.start()
 
