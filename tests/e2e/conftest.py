@@ -13,6 +13,7 @@ from tests.e2e.chronicle import Chronicle
 from tests.e2e.harness import Fleet
 from tests.e2e.netns import Network, obstacle
 from tests.e2e.scenes import FAILED, Scene, conclude, has_failed
+from tests.e2e.sweeper import sweeper
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Generator, Iterable, Iterator, Mapping
@@ -48,6 +49,13 @@ def etcd_in_reach(etcd_binaries: Binaries) -> Iterator[None]:
     """The etcd that the other tiers use is the one that the fleets find."""
     with pytest.MonkeyPatch.context() as patch:
         patch.setenv("ECO_ETCD_BIN_DIR", str(etcd_binaries.etcd.parent))
+        yield
+
+
+@pytest.fixture(scope="session", autouse=True)
+def swept(tmp_path_factory: pytest.TempPathFactory) -> Iterator[None]:
+    """No process outlives a run that is interrupted or killed."""
+    with sweeper(tmp_path_factory.getbasetemp()):
         yield
 
 

@@ -40,6 +40,7 @@ PUT_DEADLINE = 5.0
 LOOK_DEADLINE = 0.5
 SHUNNED = 0.1
 """Seconds for which a writer leaves out an endpoint that has just failed."""
+NICENESS = -10
 CHANNEL_OPTIONS = (
     ("grpc.enable_retries", 0),
     ("grpc.min_reconnect_backoff_ms", 200),
@@ -190,9 +191,18 @@ def identity(header: Any) -> tuple[str, str, int]:
 
 
 def precede() -> None:
-    """Have the processor before what is measured, where that is allowed: a client that is starved proves nothing."""
-    with suppress(PermissionError):
-        os.setpriority(os.PRIO_PROCESS, 0, -10)
+    """Have the processor before what is measured, where that is allowed: a client that is starved proves nothing.
+
+    Nor does it only lag. grpc.aio wakes its loop with a byte for each answer, and reads one a turn: where turns are
+    rarer than calls the socket fills, and answers wait behind it for many times their deadline.
+
+    Linux may share processors out by session first, and every agent has one: so has the load, with a niceness of its
+    own (sched(7), "The autogroup feature").
+    """
+    with suppress(OSError):
+        os.setsid()
+        os.setpriority(os.PRIO_PROCESS, 0, NICENESS)
+        Path("/proc/self/autogroup").write_text(str(NICENESS))
 
 
 @contextmanager

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import shutil
 import signal
 from contextlib import closing
@@ -14,6 +15,7 @@ from tests.e2e.bystander import Bystander
 from tests.e2e.ledger import Ledger, Lineages, LostWritesError, SplitBrainError, VerdictError, VoidError
 from tests.e2e.patience import eventually
 from tests.e2e.plain import PlainEtcd
+from tests.e2e.processes import naming
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
@@ -69,6 +71,17 @@ def test_an_undisturbed_etcd_is_acquitted(plain: Callable[[str], PlainEtcd], led
     book.settle()
     assert not book.failures(since)
     assert book.longest_gap(since, book.book.puts[-1].ended) < 2
+
+
+def test_the_load_shares_its_part_of_the_processors_with_nobody(
+    plain: Callable[[str], PlainEtcd], ledger: Callable[..., Ledger]
+) -> None:
+    book = ledger(serving(plain("a")))
+    book.flowing()
+
+    (load,) = naming(book.directory)
+
+    assert os.getsid(load) == load
 
 
 def test_a_write_deleted_behind_its_back_is_named(
