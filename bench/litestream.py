@@ -9,9 +9,8 @@ from __future__ import annotations
 
 import os
 import sqlite3
-import subprocess
 import time
-from contextlib import ExitStack, closing, contextmanager
+from contextlib import ExitStack, closing
 from typing import TYPE_CHECKING
 
 import yaml
@@ -19,26 +18,23 @@ import yaml
 from bench.daily import Idle
 from bench.duel import Bar, Duel
 from bench.ground import Ground
-from bench.sides import PATIENCE, TIMINGS, unbuildable
+from bench.sides import LOOKS, PATIENCE, TIMINGS, backing_up, unbuildable
 from tests import aws
 from tests.e2e import netns
 from tests.e2e.on_aws import BUCKET, S3_PORT, OnAws
-from tests.e2e.patience import eventually
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Mapping, Sequence, Sized
+    from collections.abc import Mapping, Sequence, Sized
+    from contextlib import AbstractContextManager
     from pathlib import Path
 
     from bench.sides import Pair
 
 LITESTREAM = "github.com/benbjohnson/litestream/cmd/litestream"
 HOUR = 3600
-LOOKS = 15.0
-"""Seconds between two looks at the group and the store: a shorter round may see none."""
 
 
-@contextmanager
-def litestream(home: Path, replica: Mapping[str, object]) -> Iterator[int]:
+def litestream(home: Path, replica: Mapping[str, object]) -> AbstractContextManager[int]:
     """Have it replicate a database of one table, until it has nothing more to do; gives its process."""
     database, file, log = home / "db", home / "litestream.yml", home / "log"
     with closing(sqlite3.connect(database)) as connection:
@@ -46,12 +42,7 @@ def litestream(home: Path, replica: Mapping[str, object]) -> Iterator[int]:
     file.write_text(yaml.safe_dump({"dbs": [{"path": str(database), "replica": dict(replica)}]}))
     argv = [str(aws.built(LITESTREAM)), "replicate", "-config", str(file)]
     keys = {name: os.environ[name] for name in ("AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY")}
-    with log.open("wb") as out, subprocess.Popen(argv, env=keys, stdout=out, stderr=out) as process:
-        try:
-            eventually(lambda: "snapshot complete" in log.read_text(), PATIENCE, "it is stored", explain=log.read_text)
-            yield process.pid
-        finally:
-            process.kill()
+    return backing_up(argv, keys, log, lambda: "snapshot complete" in log.read_text())
 
 
 class IdleLitestream(Idle):
@@ -106,7 +97,7 @@ class Requests(Duel[Ground]):
             self._open = begun.pop_all()
 
     def round(self, _order: Sequence[str]) -> Mapping[str, float]:
-        window = max(self.ground.scale.window, LOOKS)
+        window = max(self.ground.scale.window, LOOKS)  # a shorter round may see no look
         lists: tuple[Sized, ...] = (self.fleet.cloud.calls, self.ours.seen, self.theirs.seen)
         before = [len(each) for each in lists]
         time.sleep(window)

@@ -9,22 +9,21 @@ is first needed. It is taken at its word: it has kept whatever the names of its 
 from __future__ import annotations
 
 import random
-import subprocess
 import time
-from contextlib import closing, contextmanager
+from contextlib import closing
 from typing import TYPE_CHECKING
 
 from bench.duel import Bar, Duel
 from bench.ground import Ground, Scale
 from bench.large import LONG, gone
-from bench.sides import PATIENCE, agents, unbuildable
+from bench.sides import agents, backing_up, unbuildable
 from tests.aws import built
-from tests.e2e.patience import eventually
 from tests.e2e.plain import ports_of
 from tests.e2e.recovery import destroy
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator, Mapping, Sequence
+    from collections.abc import Iterable, Mapping, Sequence
+    from contextlib import AbstractContextManager
     from pathlib import Path
 
     from tests.e2e.ledger import Put
@@ -32,20 +31,11 @@ if TYPE_CHECKING:
 ETCDBRCTL = "github.com/gardener/etcd-backup-restore"
 
 
-@contextmanager
-def sidecar(program: Path, home: Path, address: str, interval: int) -> Iterator[None]:
+def sidecar(program: Path, home: Path, address: str, interval: int) -> AbstractContextManager[int]:
     """Have it store a snapshot of this member below `home`, and then a delta every `interval` seconds; kill it."""
     argv = [str(program), "snapshot", f"--endpoints={ports_of(address)[0]}", f"--delta-snapshot-period={interval}s"]
     argv += ["--storage-provider=Local", f"--snapstore-temp-directory={home / 'temporary'}"]
-    log = home / "log"
-    with log.open("wb") as out, subprocess.Popen(argv, env={"HOME": str(home)}, stdout=out, stderr=out) as process:
-        try:
-            eventually(lambda: kept(home) > 0, PATIENCE, "the sidecar has a snapshot", explain=log.read_text)
-            yield
-            if process.poll() is not None:
-                raise RuntimeError(f"the sidecar has ended too early:\n{log.read_text()}")
-        finally:
-            process.kill()
+    return backing_up(argv, {"HOME": str(home)}, home / "log", lambda: kept(home) > 0)
 
 
 def kept(home: Path) -> int:

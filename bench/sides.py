@@ -35,11 +35,26 @@ if TYPE_CHECKING:
 NAMES = "abc"
 PATIENCE = 60.0
 """Seconds after which a round is given up."""
-TIMINGS = {"check-interval": "15s", "unhealthy-member-ttl": "3m"}
+LOOKS = 15
+"""Seconds between two looks at the group and the store."""
+TIMINGS = {"check-interval": f"{LOOKS}s", "unhealthy-member-ttl": "3m"}
 """Those of production."""
 
 
 # ---------------------------------------------------------------- instruments
+
+
+@contextmanager
+def backing_up(argv: Sequence[str], env: Mapping[str, str], log: Path, stored: Callable[[], bool]) -> Iterator[int]:
+    """Run a peer that keeps a backup; gives its process once it has `stored` the first, and kills it in the end."""
+    with log.open("wb") as out, subprocess.Popen(argv, env=env, stdout=out, stderr=out) as process:
+        try:
+            eventually(stored, PATIENCE, f"{argv[0]} has a snapshot", explain=log.read_text)
+            yield process.pid
+            if process.poll() is not None:
+                raise RuntimeError(f"{argv[0]} has ended too early:\n{log.read_text()}")
+        finally:
+            process.kill()
 
 
 @contextmanager

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import os
 import subprocess
 from contextlib import contextmanager
 from typing import TYPE_CHECKING
@@ -25,4 +24,12 @@ def small_disk(directory: Path, size: str) -> Iterator[None]:
         subprocess.run(["umount", "-l", str(directory)], check=True)
 
 
-needs_mount = pytest.mark.skipif(os.geteuid() != 0, reason="mounting a small disk needs root")
+def _may_mount() -> bool:
+    """Root in a container may not, as a rule; the same right makes a namespace of mounts."""
+    try:
+        return subprocess.run(["unshare", "--mount", "true"], check=False, capture_output=True).returncode == 0
+    except FileNotFoundError:
+        return False
+
+
+needs_mount = pytest.mark.skipif(not _may_mount(), reason="a small disk needs Linux, and the right to mount")
