@@ -82,6 +82,8 @@ class Memory(Struct, frozen=True):
     """The names of the learners when a quorum was last seen to serve."""
     elsewhere: tuple[str, ...] = ()
     """The peers that were last seen to keep this cluster's records in another store, while mine has no charter."""
+    orders: Mapping[str, bool] = field(default_factory=dict)
+    """The nonces of the orders that were last seen to be open, and whether a quorum has served since."""
     rival: str = ""
     """What the registry said of another cluster with the number of my data, when it could last be asked."""
     leader_agent_silent_since: float | None = None

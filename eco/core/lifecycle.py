@@ -245,7 +245,7 @@ def _reseeding(view: View, memory: Memory, policy: Policy, because: str) -> Step
 
 
 def _bereft(view: View, _memory: Memory, policy: Policy, because: str) -> Step:
-    accepted = any(order.accept_data_loss for order in view.orders)  # then a birth only waits for what `because` names
+    accepted = view.may_begin_empty  # then a birth only waits for what `because` names
     way_out = "" if accepted else "; `eco recover --accept-data-loss` begins an empty cluster in its place"
     return reseeding.tidy(view) or _renewed(view, policy) or Hold(because + way_out)
 

@@ -58,6 +58,7 @@ def remember(view: View, memory: Memory, policy: Policy) -> Memory:
         witnessed=(memory.witnessed or view.quorum_seen) and not _passed_by(view, asked),
         last_learners=tuple(sorted(map(view.name_of, view.learners))) if view.quorum_seen else memory.last_learners,
         elsewhere=(view.elsewhere or memory.elsewhere) if view.charter is None else (),
+        orders=_orders(view, memory),
         rival=memory.rival if view.registry is None else view.rival,
         leader_agent_silent_since=_since(
             memory.leader_agent_silent_since, view.o.now, so=view.serving and not _leader_agent_lives(view)
@@ -101,6 +102,11 @@ def _passed_by(view: View, asked: float | None) -> bool:
     """Whether others may have gone on without me: the registry says so, or could not be asked for a while."""
     superseded = view.charter is not None and 0 < view.generation < view.charter.number
     return superseded or asked is None or view.o.now - asked > PAUSE
+
+
+def _orders(view: View, memory: Memory) -> dict[str, bool]:
+    known = memory.orders if view.registry is None else [order.nonce for order in view.orders]
+    return {nonce: view.quorum_seen or memory.orders.get(nonce, False) for nonce in known}
 
 
 def _since(earlier: float | None, now: float, *, so: bool) -> float | None:

@@ -782,6 +782,8 @@ class Report(Struct, frozen=True):
     """Bytes that its database may have before etcd refuses writes; each node's own disk may decide that."""
     known_at: tuple[str, ...] = ()
     """The peer URLs of its member, by its own etcd or data."""
+    elsewhere: tuple[str, ...] = ()
+    """Whom it has seen to keep this cluster's records in another store than its own, in which nothing is founded."""
 
 
 # ---------------------------------------------------------------- the whole

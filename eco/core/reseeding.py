@@ -38,7 +38,7 @@ from eco.core.model import (
 from eco.core.seeding import listed, obstacle_to_birth
 from eco.core.sight import Unknown
 from eco.core.steps import Adopt, Burn, Forfeit, Found, Freeze, Hold, Release, Restore, Step, Swap
-from eco.core.survivors import archive_of, best, breach, data_sets, described, lossless, reference
+from eco.core.survivors import archive_of, best, breach, data_sets, described, lossless, ordered, reference, unusable
 from eco.core.view import LOST, Evidence, View
 
 if TYPE_CHECKING:
@@ -140,6 +140,8 @@ def frozen(view: View, memory: Memory, policy: Policy) -> Step:
     if pledge.number != view.next_number:
         pledged = f"I pledged my data for number {pledge.number}, which the registry does not know: was it rolled back?"
         return Hold(f"{pledged} if no newer generation lives anywhere, `eco recover --yes` goes on from there")
+    if any(memory.orders.values()):
+        return Burn(pledge.number, "a quorum has served since an order was given, without the store: it is void")
     if not breach(view, frozenset(pledge.lost)) and not view.orders:
         return Burn(pledge.number, "no voter set is broken any more: burn the number that I am frozen for")
     return claim(view, memory, policy)
@@ -156,7 +158,7 @@ def void(view: View) -> Burn | None:
 
 def claim(view: View, memory: Memory, policy: Policy) -> Step:
     """The next step towards the next generation: whose turn it is, or who is awaited."""
-    obstacle = obstacle_to_claim(view, memory, policy)
+    obstacle = obstacle_to_claim(view, memory, policy) or unusable(view, ordered(view))
     source = best(view)
     if obstacle or source is None:
         return Hold(obstacle or "nothing is left that the cluster could be restored from")
@@ -183,10 +185,9 @@ def ahead(view: View, memory: Memory, policy: Policy) -> Step | None:
 def revival(view: View, memory: Memory, policy: Policy) -> Step | None:
     """The step of an empty group whose store holds snapshots: the first by name begins from the best one, under the
     conditions of a birth. None where there is nothing to begin from, and an ordinary birth is due."""
-    if view.registry is None or not view.registry.snapshots:
+    if view.registry is None or not (view.registry.snapshots or ordered(view)):
         return None
     obstacle, archive, me = obstacle_to_birth(view, memory, policy), archive_of(view), view.o.me
-    accepted = any(order.accept_data_loss for order in view.orders)
     if obstacle:
         return Hold(obstacle)
     if archive is None:
@@ -194,8 +195,9 @@ def revival(view: View, memory: Memory, policy: Policy) -> Step | None:
         return Hold(f"the store holds snapshots of an earlier cluster, which are not known: {because}")
     source = best(view)
     if source is None:
-        orders = "`eco recover --accept-data-loss` begins an empty cluster in its place"
-        return None if accepted else Hold(f"no snapshot of the earlier cluster in the store can be restored; {orders}")
+        orders = "`eco recover --accept-data-loss` begins an empty cluster, if no other is left"
+        none = unusable(view, ordered(view)) or "no snapshot of the earlier cluster in the store can be restored"
+        return None if view.may_begin_empty else Hold(f"{none}; {orders}")
     turn = _turn(view, source)
     if turn != me:
         return Hold(f"{turn} founds the cluster from {described(source)}")

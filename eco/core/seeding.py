@@ -111,9 +111,9 @@ def _earlier_life(view: View, memory: Memory, policy: Policy) -> str:
     charter, registry = view.charter, view.registry
     if any(order.accept_data_loss for order in view.orders):
         return unwatched_word(view, memory, policy)
-    if memory.elsewhere:
+    if elsewhere := sorted({*memory.elsewhere, *(name for r in view.reports.values() for name in r.elsewhere)}):
         remedy = "give this node that store; or, to begin an empty cluster, restart eco on every node"
-        return f"{listed(list(memory.elsewhere))} had the records of this cluster in another store: {remedy}"
+        return f"{listed(elsewhere)} had the records of this cluster in another store: {remedy}"
     if charter is None or registry is None:
         beaten = registry is not None and registry.alive.counter > 0
         return "a cluster has lived under this registry, which has lost its charter" if beaten else ""

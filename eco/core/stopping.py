@@ -66,17 +66,21 @@ def _with_final(step: Step, view: View, policy: Policy) -> Step:
     and by whoever loses the disk."""
     if not isinstance(step, Stop) or not step.then_exit or not policy.final_patience:
         return step
-    return replace(step, final=True) if _is_last(view) or ((view.pledged or dismissed(view)) and _holds(view)) else step
+    final = _is_last(view, policy) or ((view.pledged or dismissed(view)) and _holds(view))
+    return replace(step, final=True) if final else step
 
 
-def _is_last(view: View) -> bool:
+def _is_last(view: View, policy: Policy) -> bool:
     """Whether nothing can be acknowledged once I have stopped, and no other agent is there to save what was. Without a
     quorum every one of the last does: none can tell who of them has the most. So does who hears no agent: all may be
-    stopping."""
+    stopping. And so do all that stop side by side, because their turns took too long: etcd waits seconds for clients
+    that watch."""
     everyone = {v.member_id for voters in view.voter_sets for v in voters}
     if not _holds(view) or (everyone and view.my_id not in everyone):
         return False
-    heirs = [name for name in _others_running(view) if name in view.reports]
+    heirs = {name for name in _others_running(view) if name in view.reports}
+    if _waited(view) >= policy.stop_patience and heirs <= _stopping(view):
+        return True
     return not view.quorum_seen or not (heirs or (view.reports and affordable(view, view.o.me)))
 
 

@@ -240,8 +240,19 @@ def best(view: View) -> DataSet | Snapshot | None:
 
 
 def ordered(view: View) -> Order | None:
-    """The last order that names a snapshot; those before it count no more."""
-    return next((order for order in reversed(view.orders) if order.snapshot), None)
+    """The last order that names a snapshot; those before it count no more. Nor does it, where its snapshot is of no
+    use, and a person has accepted any loss since."""
+    order = next((order for order in reversed(view.orders) if order.snapshot), None)
+    return None if view.may_begin_empty and unusable(view, order) else order
+
+
+def unusable(view: View, order: Order | None) -> str:
+    """The sentence that says that an order's snapshot is corrupt or gone; "" where it is not known to be."""
+    archive = archive_of(view)
+    if order is None or archive is None or order.snapshot in {s.key for s in archive.snapshots}:
+        return ""
+    why = archive.condemned.get(order.snapshot, "it is not in the store")
+    return f"{order.snapshot}, which was ordered, cannot be restored ({why}): name another with `eco recover --from`"
 
 
 def beyond(one: DataSet | Snapshot, other: DataSet | Snapshot) -> bool:

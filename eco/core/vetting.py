@@ -107,7 +107,7 @@ def _found(step: Found, view: View) -> str:
         return "I4: registry, provider or my own disk is unknown"
     if step.number != view.next_number:
         return f"I3: {step.number} is not the next number"
-    accepted = any(order.accept_data_loss and order.number == step.number for order in registry.orders)
+    accepted = view.may_begin_empty
     if registry.snapshots and not accepted:
         return "I1: the store holds snapshots"
     lived = registry.alive.counter > 0 or (

@@ -334,6 +334,12 @@ class View:
         )
 
     @property
+    def may_begin_empty(self) -> bool:
+        """Whether that is an operator's last word. Who accepts a loss with a snapshot accepts what came after it."""
+        words = [order for order in self.orders if order.snapshot or order.accept_data_loss]
+        return bool(words) and not words[-1].snapshot
+
+    @property
     def foreign(self) -> bool:
         """The registry is known to belong to another owner than this group."""
         owner, identity = self.registry.owner if self.registry else "", self.group.identity if self.group else ""
@@ -684,10 +690,10 @@ class View:
 
     def _lay_on(self, voter: Voter, volume: str) -> bool:
         """Whether this is the volume of the voter's data. An empty directory on another one, which a voter of the past
-        may well report as no record of today expects it elsewhere, proves nothing."""
+        may well report as no record of today expects it elsewhere, proves nothing; nor does today's medium tell
+        how long a disk of then lives."""
         last = self.recorded.get(voter.member_id, voter)
-        ephemeral = Medium.EPHEMERAL in (last.medium, self.group.medium if self.group else last.medium)
-        return ephemeral or volume == last.volume != ""
+        return last.medium is Medium.EPHEMERAL or volume == last.volume != ""
 
     @property
     def spoiled(self) -> bool:
@@ -750,9 +756,8 @@ class View:
         if not records or self.disk is None:
             return True
         last, volume = records[-1], self.my_volume
-        ephemeral = Medium.EPHEMERAL in (last.medium, self.group.medium if self.group else last.medium)
         mine = last.incarnation == self.disk.stamp.incarnation or volume == last.volume != ""
-        return ephemeral or mine or self.deleted(last)
+        return last.medium is Medium.EPHEMERAL or mine or self.deleted(last)
 
     @cached_property
     def my_volume(self) -> str:
@@ -1098,6 +1103,8 @@ def _told(report: Report, voter: Voter, *, comes: bool) -> Evidence:
             return Evidence.HOLDING if its_log else Evidence.UNKNOWN
         case Holding.DAMAGED:
             return Evidence.DAMAGED if its_log else Evidence.UNKNOWN
+        case Holding.EMPTY if report.paused:
+            return Evidence.UNKNOWN  # a person may be moving its data
         case Holding.EMPTY if voter.incarnation:
             return Evidence.HOLDING if same and comes else Evidence.WIPED
         case Holding.EMPTY:

@@ -4,7 +4,8 @@ A snapshot is the file of one transaction, and which pages count is known from t
 may pass last; pages of earlier and later transactions lie between them. So one number is kept of every
 page (8 bytes of 4096): a branch's last child, or the main revision of a leaf's last key. At the end they
 lead from the root of bucket `key` to its last key. A page that is none, or only looks like one, does no
-harm: nothing points to it.
+harm: nothing points to it. The children of that bucket's branches are kept, too, to see that each has come as
+what it should be: etcd streams a page that has rotted like any other, and hashes it as it is.
 
 The root page is kept whole, and as a rule the small buckets lie in it. But when they outgrow a page
 together the root becomes a branch, and a bucket that outgrows a quarter of a page gets pages of its own.
@@ -52,6 +53,8 @@ _PAGE_NUMBER = Struct("<Q")
 _IS_LEAF = 1 << 63
 _MOST_LATE = 1 << 15
 _ROOM, _EACH, _KIND = 12 << 20, 180, 2
+_CHILDREN = 1 << 20
+"""Children of branches that are kept beyond two for each page. Those of further branches are not looked for."""
 _GLIMPSE = 24
 _WHOLE_ROOT = (ALARM, META)
 _FIRST_OF_META = (CONFIGURATION, INDEX)
@@ -110,6 +113,8 @@ class _Passed:
     def __init__(self, meta: Meta) -> None:
         self.meta = meta
         self._facts = array("Q")
+        self._children: dict[int, array[int]] = {}
+        self._room = _CHILDREN + 2 * meta.pages
         self._late: list[tuple[int, int]] = []
         self._tail = b""
         self._kept = _Kept(meta)
@@ -123,11 +128,21 @@ class _Passed:
         def last(bucket: bytes) -> int:
             (root,) = _PAGE_NUMBER.unpack_from(bucket)
             if root:
+                self._check(root)
                 return self._last(root)
             (leaf,) = pages.leaves(KEY, bucket)
             return revision(leaf.keys[-1]) if leaf.keys else 0
 
         return database(pages, last)
+
+    def _check(self, root: int) -> None:
+        """Every page from `root` on has come as a branch, or as a leaf that ends in a revision."""
+        stack = [root]
+        while stack:
+            number = stack.pop()
+            if number >= len(self._facts) or not self._facts[number]:
+                raise self._kept.missing(f"where page {number} should be there is something else")
+            stack.extend(self._children.pop(number, ()))
 
     def _last(self, root: int) -> int:
         """Follow the last children to the main revision of the last key."""
@@ -179,8 +194,16 @@ class _Passed:
                 fact = child & ~_IS_LEAF
                 if length not in REVISION_SIZES:
                     self._look(number, view[at:])
+                else:
+                    self._branches(number, view[at + HEAD.size : last + ELEMENT])
             note(fact)
             number += 1
+
+    def _branches(self, number: int, elements: memoryview) -> None:
+        """Keep the children of a branch, while there is room."""
+        self._room -= len(elements) // ELEMENT
+        if self._room >= 0:
+            self._children[number] = array("Q", (child for _, _, child in BRANCH_ELEMENT.iter_unpack(elements)))
 
     def _expect(self, number: int, offset: int) -> None:
         """Note where the last key of a page that spans several will come."""

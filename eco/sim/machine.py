@@ -59,6 +59,8 @@ class Machine:
     """Whether it lacks the key that snapshots are encrypted with."""
     garbles: bool = False
     """Whether a bit flips in the snapshots that it is sent."""
+    lingers: float = 0.0
+    """Seconds that its etcd waits for clients that watch, when it is to stop."""
     ambush: Callable[[str], None] | None = None
     skew: float = 0.0
     flags: Mapping[str, str] = field(default_factory=dict)

@@ -15,7 +15,6 @@ from eco.core.model import (
     Exit,
     Group,
     Instance,
-    Medium,
     MemberStatus,
     Running,
     Snapshot,
@@ -137,7 +136,7 @@ class StageProvider(Port):
             group.desired if written is None else len(instances),
             group.gone,
             identity=provider.identity,
-            medium=Medium.PERSISTENT,
+            medium=provider.medium,
             volume=self._machine.volume.id if provider.knows_volumes else "",
             operated=written is not None,
         )
@@ -388,7 +387,7 @@ class Child:
             return
         self._machine.effect("child.stop")
         self._asked = True
-        await asyncio.sleep(self._stage.rng.uniform(0.02, min(grace, 1.0)))
+        await asyncio.sleep(min(grace, self._machine.lingers + self._stage.rng.uniform(0.02, 1.0)))
         if self._machine.process is process:
             self._stage.end_process(process, Exit.ASKED, "")
 

@@ -23,7 +23,7 @@ from typing import TYPE_CHECKING
 import zstandard
 
 from eco.core.decision import Situation
-from eco.core.model import Exit, Group, Member
+from eco.core.model import Exit, Group, Medium, Member
 from eco.core.policy import Policy
 from eco.etcd import ids
 from eco.etcd.install import Version
@@ -69,6 +69,7 @@ class Provider:
     cut: set[str] = field(default_factory=set)
     late: float = 0.0
     identity: str = "stage"
+    medium: Medium = Medium.PERSISTENT
     refuses: float = 0.0
     slow: float = 0.0
     empty: bool = False

@@ -298,6 +298,7 @@ def _report(o: Observation, d: Decision, holding: Holding, *, volume: str, waiti
         equipped=is_equipped(in_force(o)),
         adrift=view.adrift,
         listed=view.wanted,
+        elsewhere=d.memory.elsewhere,
         suspects=o.upkeep.suspects,
         judges=o.upkeep.judges,
         quota=view.quota,

@@ -6,7 +6,8 @@ What is judged is what lies in the store: the manifests, which are written when 
 from __future__ import annotations
 
 import json
-from contextlib import suppress
+import subprocess
+from contextlib import ExitStack, suppress
 from datetime import datetime
 from itertools import pairwise
 from typing import TYPE_CHECKING, Any
@@ -15,7 +16,8 @@ import pytest
 
 from tests.e2e.gateway import NoAnswerError
 from tests.e2e.patience import eventually, throughout
-from tests.e2e.recovery import QUICK, append_alone, check_no_loss, destroy, newest, others, recovered
+from tests.e2e.processes import etcd_binary
+from tests.e2e.recovery import QUICK, append_alone, check_no_loss, destroy, newest, others, recovered, snapshots
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -74,6 +76,32 @@ def test_the_final_snapshot_holds_every_acknowledged_write(new_fleet: Callable[.
         for node in fleet.nodes.values()
         for line in node.journal()
     )
+
+
+@pytest.mark.long
+def test_five_that_are_watched_and_all_stopped_leave_a_final_snapshot(new_fleet: Callable[..., Fleet]) -> None:
+    """Each etcd waits seven seconds for its watchers, so that the last nodes stop side by side."""
+    fleet, etcdctl = new_fleet("abcde"), str(etcd_binary().with_name("etcdctl"))
+    fleet.start()
+    fleet.healthy(60)
+    eventually(lambda: snapshots(fleet), 30, "the first snapshot")
+
+    with ExitStack() as watching:
+        for node in fleet.nodes.values():
+            argv = [etcdctl, f"--endpoints={node.url(2379)}", "watch", "--rev=1", "last"]
+            watcher = watching.enter_context(subprocess.Popen(argv, stdout=subprocess.PIPE))
+            watching.callback(watcher.kill)
+            node.etcd.put("last", node.name)
+            assert watcher.stdout is not None
+            assert watcher.stdout.readline() == b"PUT\n"
+        for node in fleet.nodes.values():
+            node.terminate()
+        assert [node.ended(90) for node in fleet.nodes.values()] == [0] * 5
+    destroy(fleet.nodes.values())
+    fleet.start()
+
+    fleet.healthy(90)
+    assert fleet.leader().etcd.get("last")
 
 
 @pytest.mark.long

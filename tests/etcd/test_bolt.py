@@ -378,6 +378,13 @@ def test_keys_out_of_order_are_refused(tmp_path: Path) -> None:
     assert "belong elsewhere" in refused(file, tmp_path / "db")
 
 
+def test_a_page_beside_the_way_that_is_lost_does_not_pass(tmp_path: Path) -> None:
+    raw = small().save(tmp_path / "db").read_bytes()
+
+    with pytest.raises(Corrupt, match="where page 2 should be"):
+        passed(raw[: 2 * 4096] + bytes(4096) + raw[3 * 4096 :])
+
+
 def test_damage_beside_the_way_is_seen_by_the_check_alone(tmp_path: Path) -> None:
     for broken in (keys(3, 2), keys(2, 5), [(b"odd", b"")], [(revision(2), b"", BUCKET)], []):
         file = small()

@@ -4,10 +4,25 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from eco.core.model import Group
+import pytest
+
+from eco.core.model import Group, Medium, Order, Origin
+from eco.sim.disk import Volume
 from eco.sim.stage import Provider, Stage, healthy
 from eco.sim.store import Objects
-from tests.sim.stories import INSTANT, WELL, destroy, followers, founded, generations, leave_only, serving, told, wipe
+from tests.sim.stories import (
+    INSTANT,
+    LONG,
+    WELL,
+    destroy,
+    followers,
+    founded,
+    generations,
+    leave_only,
+    serving,
+    told,
+    wipe,
+)
 
 if TYPE_CHECKING:
     from eco.sim.machine import Machine
@@ -84,6 +99,136 @@ def test_no_empty_cluster_is_born_of_replacements_that_were_given_another_store(
 
         assert not [key for key in other.objects if "/charters/" in key]
         assert "had the records of this cluster in another store" in says(stage.machines["x"])
+
+    told("abc", story, loses=True)
+
+
+def test_who_has_seen_no_other_store_founds_nothing_beside_who_has() -> None:
+    async def story(stage: Stage) -> None:
+        other = empty_store(stage)
+
+        for old, new in zip("abc", "zyx", strict=True):
+            destroy(stage, old)
+            await stage.for_seconds(10)
+            machine = stage.add(new)
+            machine.store = other
+            machine.start_agent()
+            await stage.for_seconds(30)
+        await stage.for_seconds(300)
+
+        assert not [key for key in other.objects if "/charters/" in key]
+        assert "had the records of this cluster in another store" in says(stage.machines["x"])
+
+    told("abc", story, loses=True)
+
+
+async def accept_loss(stage: Stage, snapshot: str = "", lost: tuple[tuple[str, str], ...] = ()) -> None:
+    """`eco recover --accept-data-loss`, from this snapshot if one is named."""
+    agent = stage.machines["a"].agent
+    assert agent is not None
+    await agent.world.registry.order(Order(2, 0, stage.draw(), "a person", "", lost, snapshot, accept_data_loss=True))
+
+
+@pytest.mark.parametrize("others", [False, True], ids=["the only one", "one of several, copied to a new store"])
+def test_a_corrupt_snapshot_that_is_ordered_begins_no_empty_cluster(*, others: bool) -> None:
+    async def story(stage: Stage) -> None:
+        await stage.for_seconds(300 if others else 30)
+        a, key = stage.machines["a"], min(stage.snapshots)
+        a.lose_power()
+        a.volume.wipe()
+        stage.rot(key)
+        for record in [each for each in stage.store.objects if others and "/snapshots/" not in each]:
+            del stage.store.objects[record]
+        stage.judge.obeying = True
+
+        a.power_on()
+        await accept_loss(stage, key)
+        await stage.for_seconds(LONG)
+
+        assert generations(stage) == [1]
+        assert f"{key}, which was ordered, cannot be restored" in says(a)
+        await accept_loss(stage)
+        await stage.until(founded(2), WELL, "founded from what is left")
+        assert stage.judge.charters[2].origin is (Origin.SNAPSHOT if others else Origin.NOTHING)
+
+    told("a", story, snapshots_every=60, loses=True)
+
+
+def test_an_order_is_void_after_a_quorum_has_served_without_the_store() -> None:
+    async def story(stage: Stage) -> None:
+        await stage.for_seconds(100)
+        _, b, c = stage.machines.values()
+        lost = tuple((v.name, v.incarnation) for v in stage.judge.charters[1].founders if v.name != "a")
+        b.lose_power()
+        c.lose_power()
+        await stage.for_seconds(3)
+        await accept_loss(stage, min(stage.snapshots), lost)
+        await stage.for_seconds(4)
+
+        stage.store.down = "503"
+        b.power_on()
+        c.power_on()
+        await stage.until(healthy("abc"), WELL, "it serves")
+        await stage.for_seconds(LONG)
+        b.lose_power()
+        c.lose_power()
+        await stage.for_seconds(15)
+        stage.store.recover()
+        await stage.for_seconds(3 * LONG)
+
+        assert generations(stage) == [1]
+        b.power_on()
+        c.power_on()
+        await stage.until(healthy("abc"), WELL, "it serves again")
+
+    told("abc", story)
+
+
+def test_disks_that_were_persistent_are_not_lost_because_the_next_ones_are_ephemeral() -> None:
+    async def story(stage: Stage) -> None:
+        await stage.for_seconds(100)
+        for machine in stage.machines.values():
+            machine.lose_power()
+
+        stage.provider.medium = Medium.EPHEMERAL
+        for machine in stage.machines.values():
+            machine.mount(Volume(f"scratch-{machine.name}"))
+        await stage.for_seconds(2 * LONG)
+
+        assert generations(stage) == [1]
+        assert "not on the one recorded for me" in says(stage.machines["a"])
+
+    told("abc", story)
+
+
+def test_nodes_that_become_ephemeral_one_by_one_take_part_again() -> None:
+    async def story(stage: Stage) -> None:
+        for machine in list(stage.machines.values()):
+            machine.lose_power()
+            stage.provider.medium = Medium.EPHEMERAL
+            machine.mount(Volume(f"scratch-{machine.name}"))
+
+            await stage.until(healthy("abc"), WELL, f"{machine.name} takes part")
+
+    told("abc", story)
+
+
+def test_nobody_founds_around_paused_nodes_whose_data_is_being_moved() -> None:
+    async def story(stage: Stage) -> None:
+        paused = followers(stage)
+        for machine in paused:
+            machine.set_paused(paused=True)
+        await stage.for_seconds(5)
+
+        for machine in paused:
+            machine.kill_etcd()
+            machine.volume.wipe()
+        await stage.for_seconds(LONG)
+
+        assert generations(stage) == [1]
+        for machine in paused:
+            machine.set_paused(paused=False)
+        await stage.until(founded(2), WELL, "recovered")
 
     told("abc", story, loses=True)
 

@@ -139,6 +139,21 @@ async def all_end_and_lose_their_disks(stage: Stage) -> None:
     await stage.until(healthy(names), WELL, "restored")
 
 
+@pytest.mark.parametrize("names", ["abc", "abcde", "abcdefg"])
+@pytest.mark.parametrize("lingers", [4, 7, 15])
+def test_who_stop_side_by_side_as_their_turns_take_too_long_store_all_they_have(names: str, lingers: float) -> None:
+    async def story(stage: Stage) -> None:
+        await stage.for_seconds(100)
+
+        for machine in stage.machines.values():
+            machine.lingers = lingers
+            machine.stop_agent()
+
+        await all_end_and_lose_their_disks(stage)
+
+    told(names, story)
+
+
 @pytest.mark.parametrize("names", ["a", "ab", "abc", "abcde"])
 @pytest.mark.parametrize("dead", ["", "b"])
 def test_whatever_all_had_when_they_stopped_is_in_the_store(names: str, dead: str) -> None:

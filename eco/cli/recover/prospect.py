@@ -111,7 +111,7 @@ def prospect(o: Observation, policy: Policy, order: Order | None = None) -> Pros
 
 def _obstacle(view: View, source: DataSet | Snapshot | None, policy: Policy) -> str:
     """What keeps the next generation from being founded: from what is left; or born, where nothing ever was, or is."""
-    accepted = any(order.accept_data_loss for order in view.orders)
+    accepted = view.may_begin_empty
     if view.charter is None or (source is None and accepted):
         return seeding.obstacle_to_birth(view, PATIENT, policy)
     obstacle = claims.obstacle_to_claim(view, PATIENT, policy)
@@ -246,7 +246,7 @@ def _loss(view: View, source: DataSet | Snapshot | None) -> str:
     """What a recovery from there may lose."""
     if isinstance(source, Snapshot):
         return f"every write after its revision {source.revision} would be lost{_known_end(view, source)}"
-    if source is None and view.charter is not None and any(order.accept_data_loss for order in view.orders):
+    if source is None and view.charter is not None and view.may_begin_empty:
         return "everything that the cluster held would be lost: it would begin empty"
     if source is None or view.charter is None:
         return ""

@@ -177,6 +177,7 @@ _MEMORY: dict[str, Read] = {
     "witnessed": _plain(bool),
     "last_learners": _plain(tuple[str, ...]),
     "elsewhere": _plain(tuple[str, ...]),
+    "orders": _plain(dict[str, bool]),
     "rival": _plain(str),
     "leader_agent_silent_since": _plain(float | None),
     "alive": _plain(tuple[int, float] | None),

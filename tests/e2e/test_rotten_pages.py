@@ -1,0 +1,69 @@
+"""One old page of a database is lost, which etcd only notices when it reads it."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+import pytest
+
+from tests.e2e.patience import eventually
+from tests.e2e.recovery import QUICK, destroy, others, power_off, rot_a_page, snapshots
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+    from tests.e2e.harness import Fleet, Node
+
+pytestmark = pytest.mark.long
+
+KEYS = [f"old/{n:03}" for n in range(200)]
+
+
+def written(fleet: Fleet, node: Node) -> None:
+    """Have the keys come after the first snapshot, and be in this node's database."""
+    fleet.start()
+    fleet.healthy(30)
+    fleet.expect_panics("panic|fatal|goroutine")
+    eventually(lambda: snapshots(fleet), 30, "the first snapshot")
+    for key in KEYS:
+        node.etcd.put(key, "x" * 200)
+    database = node.data / "member" / "snap" / "db"
+    eventually(lambda: KEYS[-1].encode() in database.read_bytes(), 10, "they are in the database")
+
+
+def missing_after_a_recovery(fleet: Fleet) -> list[str]:
+    fleet.start()
+    fleet.healthy(60)
+    etcd = fleet.leader().etcd
+    return [key for key in KEYS if etcd.get(key) is None]
+
+
+def test_a_survivors_log_outlives_a_page_of_its_database(new_fleet: Callable[..., Fleet]) -> None:
+    fleet = new_fleet(extra=QUICK)
+    survivor = fleet["a"]
+    written(fleet, survivor)
+    power_off(fleet.nodes.values())
+
+    destroy(others(fleet, survivor))
+    rot_a_page(survivor, KEYS[50].encode())
+
+    assert missing_after_a_recovery(fleet) == []
+
+
+def test_no_snapshot_is_stored_of_a_database_that_has_lost_a_page(new_fleet: Callable[..., Fleet]) -> None:
+    fleet = new_fleet(extra=QUICK | {"snapshot": {"interval": "2s"}, "maintenance": {"compare-interval": 0}})
+    written(fleet, fleet["a"])
+    owner = fleet[fleet.leader().status()["backup"]["owner"]]
+    eventually(lambda: owner.etcd.get(KEYS[-1]), 10, "the owner has them")
+
+    rot_a_page(owner, KEYS[50].encode())
+
+    def another_has_taken_over() -> bool:
+        leader = fleet.leader()
+        leader.etcd.put("new", "x")
+        return leader.status()["backup"]["by"] not in {"", owner.name}
+
+    eventually(another_has_taken_over, 60, "another node has taken a snapshot", explain=fleet.picture)
+    assert "there is something else" in owner.log.read_text()
+    destroy(fleet.nodes.values())
+    assert missing_after_a_recovery(fleet) == []
