@@ -243,16 +243,25 @@ class Restoring:
     async def _extracted(self, job: Job, member: Path, place: Path) -> extract.Extracted:
         """What a data set amounts to. Where its database is garbage, its log goes on from a snapshot."""
         try:
-            return await self._tools.extract(member, place / "extracted", self._tell)
+            return await self._sound(member, place)
         except Corrupt as fault:
             garbage = fault
         for snapshot in job.spares:
             spare = place / "spare.db"
             with suppress(Corrupt):
                 await self._archive.fetch(snapshot, spare, partial(self._tell, "download"))
-                return await self._tools.extract(member, place / "extracted", self._tell, spare)
+                return await self._sound(member, place, spare)
             spare.unlink(missing_ok=True)
         raise garbage
+
+    async def _sound(self, member: Path, place: Path, spare: Path | None = None) -> extract.Extracted:
+        """Extract, and look at every page: a lost one that only the restore finds would cost the log, too."""
+        from eco.etcd.copies import in_thread  # noqa: PLC0415 - as the tools
+
+        extracted = await self._tools.extract(member, place / "extracted", self._tell, spare)
+        with explained(extracted.db):
+            await in_thread("checking", bolt.check, extracted.db)
+        return extracted
 
     def _seal(self, place: Path, member: Path, restored: Restored) -> None:
         """What led to it goes, what counts is put in its place, and all is on the disk before we say so."""

@@ -14,7 +14,17 @@ from eco.core.model import Holding, Medium
 from eco.core.quorum import majority
 from eco.core.seeding import listed, unwatched_word
 from eco.core.sight import Known, Unknown
-from eco.core.survivors import archive_of, best, generation_told, is_witness, lossless, ordered, passing, strangers
+from eco.core.survivors import (
+    archive_of,
+    best,
+    generation_told,
+    is_witness,
+    lossless,
+    ordered,
+    passing,
+    strangers,
+    unusable,
+)
 from eco.core.view import Evidence, View
 
 if TYPE_CHECKING:
@@ -222,9 +232,7 @@ def _unread(view: View) -> str:
         return f"the snapshots in the store are not known: {archive.because}"
     if (savers := view.savers) and not order and not lossless(view):
         return f"awaiting the snapshot that {listed(savers)} is storing"
-    keys = {s.key for s in archive.value.snapshots} if isinstance(archive, Known) else set()
-    missing = order.snapshot if order and order.snapshot not in keys else ""
-    return f"the ordered snapshot {missing} is not in the store, or is corrupt" if missing else ""
+    return unusable(view, order)
 
 
 def leaderless(view: View, memory: Memory) -> float:

@@ -158,7 +158,7 @@ def void(view: View) -> Burn | None:
 
 def claim(view: View, memory: Memory, policy: Policy) -> Step:
     """The next step towards the next generation: whose turn it is, or who is awaited."""
-    obstacle = obstacle_to_claim(view, memory, policy) or unusable(view, ordered(view))
+    obstacle = obstacle_to_claim(view, memory, policy)
     source = best(view)
     if obstacle or source is None:
         return Hold(obstacle or "nothing is left that the cluster could be restored from")

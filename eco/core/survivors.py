@@ -18,7 +18,7 @@ from eco.core.sight import Known
 from eco.core.view import LOST, Evidence, View, authority
 
 if TYPE_CHECKING:
-    from collections.abc import Collection
+    from collections.abc import Collection, Mapping
 
     from eco.core.decision import Memory
     from eco.core.model import ArchiveView, Disk, Id, Order, Report, Voter, Work
@@ -223,20 +223,23 @@ def offered(disk: Disk, work: Work, number: int) -> Disk:
 def best(view: View) -> DataSet | Snapshot | None:
     """The data to begin from: the longest log of the newest generation there is, or a snapshot that reaches further; or
     the snapshot that a person has ordered."""
-    archive = archive_of(view)
+    archive, hopeless = archive_of(view), _hopeless(view)
+    good = [s for s in archive.snapshots if s.key not in hopeless] if archive else []
     logs = sorted(data_sets(view), key=lambda s: ([-each for each in _last(s)], s.damage != "", s.holder, s.place))
     log = logs[0] if logs else None
     if order := ordered(view):
-        chosen = next((s for s in archive.snapshots if s.key == order.snapshot), None) if archive else None
+        chosen = next((s for s in good if s.key == order.snapshot), None)
         if chosen is None or log is None or not beyond(log, chosen) or order.accept_data_loss:
             return chosen
-    work = view.o.work
-    hopeless = work.hopeless if work.number == view.next_number else {}
-    good = [s for s in archive.snapshots if s.key not in hopeless] if archive else []
     snapshot = good[-1] if good else None
     if snapshot is None or log is None:
         return log or snapshot
     return snapshot if beyond(snapshot, log) else log
+
+
+def _hopeless(view: View) -> Mapping[str, str]:
+    """The sources that I could make nothing of for the next number, and why."""
+    return view.o.work.hopeless if view.o.work.number == view.next_number else {}
 
 
 def ordered(view: View) -> Order | None:
@@ -248,10 +251,10 @@ def ordered(view: View) -> Order | None:
 
 def unusable(view: View, order: Order | None) -> str:
     """The sentence that says that an order's snapshot is corrupt or gone; "" where it is not known to be."""
-    archive = archive_of(view)
-    if order is None or archive is None or order.snapshot in {s.key for s in archive.snapshots}:
+    archive, hopeless = archive_of(view), _hopeless(view)
+    if order is None or archive is None or order.snapshot in {s.key for s in archive.snapshots} - hopeless.keys():
         return ""
-    why = archive.condemned.get(order.snapshot, "it is not in the store")
+    why = {**archive.condemned, **hopeless}.get(order.snapshot, "it is not in the store")
     return f"{order.snapshot}, which was ordered, cannot be restored ({why}): name another with `eco recover --from`"
 
 

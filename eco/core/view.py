@@ -757,7 +757,8 @@ class View:
             return True
         last, volume = records[-1], self.my_volume
         mine = last.incarnation == self.disk.stamp.incarnation or volume == last.volume != ""
-        return last.medium is Medium.EPHEMERAL or mine or self.deleted(last)
+        given_up = self._ordered_lost(last) and self.medium_of(self.o.me) is Medium.EPHEMERAL  # nothing will be mounted
+        return last.medium is Medium.EPHEMERAL or mine or self.deleted(last) or given_up
 
     @cached_property
     def my_volume(self) -> str:

@@ -105,7 +105,7 @@ async def extract(  # noqa: PLR0913 - what to read, where to, with what, and who
     it is a draft: what is made of it is, and after a power cut this is done again. `spare` is a database to begin from
     in place of the member's own.
 
-    Raises `Corrupt` when there is no sound database, or the log does not go on from the spare one, and
+    Raises `Corrupt` when there is no database that opens, or the log does not go on from the spare one, and
     `Unavailable` when the disk, the machine
     or time is in the way: then nothing is known, and the same call may succeed later.
     """
@@ -251,26 +251,21 @@ def _read(database: Path) -> Database:
         return bolt.read(database)
 
 
-def _checked(database: Path) -> Database:
-    with explained(database):
-        return bolt.check(database)
-
-
 def _base(directory: Path, spare: Path | None) -> tuple[Path, Database]:
     """The spare database, else the one that holds most: etcd's own, or one that a leader sent and that was not yet put
     in its place.
 
-    Raises `Corrupt` when none is sound in every page: found later, that would cost the log, too.
+    Raises `Corrupt` when none opens.
     """
     if spare is not None:
-        return spare, _checked(spare)
+        return spare, _read(spare)
     with explained(directory):
         files = sorted(directory.iterdir()) if directory.is_dir() else ()
         paths = [path for path in files if path.name == "db" or path.name.endswith(".snap.db")]
     found, faults = [], []
     for path in paths:
         try:
-            found.append((path, _checked(path)))
+            found.append((path, _read(path)))
         except Corrupt as fault:
             faults.append(str(fault))
     if not found:

@@ -13,15 +13,17 @@ from msgspec.structs import replace
 from eco.agent.restoring import EtcdTools, Job, Restoring
 from eco.clock import now
 from eco.core.model import MEMBER, Data, Origin, Side, Stamp
+from eco.etcd import bolt
 from eco.etcd.client import EtcdClient
 from eco.etcd.datadir import EtcdDirectory
 from eco.snapshots import Archive
 from eco.testing import MemoryStore
 from tests.etcd.servers import Server, founders, serving
-from tests.etcd.stored import Stored
+from tests.etcd.stored import Stored, rot
 from tests.support import wait_until
 
 if TYPE_CHECKING:
+    from collections.abc import Callable
     from pathlib import Path
 
     from eco.core.model import Work
@@ -86,8 +88,18 @@ async def test_a_lone_survivors_data_goes_on_as_a_new_generation(
     assert (status.revision > revision + 1_000_000) == bump
 
 
+def lose_all(database: Path) -> None:
+    database.write_bytes(bytes(8192))
+
+
+def lose_a_page(database: Path) -> None:
+    rot(database, b"late/010")
+    bolt.read(database)
+
+
+@pytest.mark.parametrize("harm", [lose_all, lose_a_page])
 async def test_a_log_whose_database_is_garbage_is_kept_whole_by_a_snapshot(
-    etcd_binaries: Binaries, addresses: Addresses, tmp_path: Path
+    etcd_binaries: Binaries, addresses: Addresses, tmp_path: Path, harm: Callable[[Path], None]
 ) -> None:
     (server,), client, stored = founders(etcd_binaries.etcd, addresses.several(1), tmp_path), EtcdClient(), Stored()
     archive = Archive(MemoryStore(), "k")
@@ -103,11 +115,12 @@ async def test_a_log_whose_database_is_garbage_is_kept_whole_by_a_snapshot(
                 "members": (),
             }
             snapshot = await archive.save(stream, **about, progress=lambda _: None)  # type: ignore[arg-type]
-        await stored.put(server, "late")
-        revision = (await client.status(server.urls)).revision
+        await stored.put(server, *(f"late/{number:03}" for number in range(200)))
+        revision, database = (await client.status(server.urls)).revision, server.directory / "member" / "snap" / "db"
+        await wait_until(lambda: b"late/199" in database.read_bytes(), 10, "all is in the database")
         server.kill()
     await stored.close()
-    (server.directory / "member" / "snap" / "db").write_bytes(bytes(8192))
+    harm(database)
     data = EtcdDirectory(server.directory, "a")
     side = Side(2, "33333333", "k-g2-token", Origin.SURVIVOR, MEMBER, bump=False)
     data.stamp("test", replace(data.look(running=False).stamp, started=True, side=side))

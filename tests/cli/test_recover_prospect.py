@@ -399,3 +399,14 @@ def test_an_empty_cluster_is_begun_where_nothing_is_left_and_it_is_accepted() ->
     assert refusal == ""
     assert seen.obstacle == ""
     assert seen.loss == "everything that the cluster held would be lost: it would begin empty"
+
+
+def test_a_snapshot_that_the_agents_have_found_corrupt_is_not_promised() -> None:
+    empty = {
+        n: report(n, holding=Holding.EMPTY, generation=0, incarnation=f"new{n}", condemned=(SNAPSHOT.key,))
+        for n in NAMES
+    }
+
+    seen, _ = considered(replace(look((SNAPSHOT,)), peers=empty), accept=True)
+
+    assert seen.loss == "everything that the cluster held would be lost: it would begin empty"

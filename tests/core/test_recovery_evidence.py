@@ -23,6 +23,7 @@ from eco.core.model import (
     Restored,
     Side,
     Snapshot,
+    Work,
 )
 from eco.core.sight import Known
 from eco.core.steps import Adopt, Found, Freeze, Hold, Restore
@@ -365,6 +366,19 @@ def test_an_ordered_snapshot_gives_up_what_a_disk_holds_only_by_a_word_of_its_ow
     founded = settled(replace(o, registry=Known(accepted), disk=Known(ready)))
     assert isinstance(founded.step, Found), founded
     assert vet(founded.step, View(replace(o, disk=Known(ready))), founded.memory, POLICY).startswith("I1")
+
+
+def test_an_ordered_snapshot_of_which_nothing_can_be_made_is_not_tried_again() -> None:
+    """Its hashes are right, and a page of it is lost."""
+    older = replace(SNAP, key="snapshots/00000001/x.db.zst", generation=1, consistent_index=9)
+    order = Order(2, 1, "x", "op", "", snapshot=older.key, accept_data_loss=True)
+    registry = RegistryView("r", "k", "acct", (founding(),), alive=Beat(1), snapshots=True, orders=(order,))
+    o = scene(mine(pledge=2), {"b": nothing("b"), "c": nothing("c")}, snapshots=(older,), registry=Known(registry))
+
+    step = settled(replace(o, work=Work(2, hopeless={older.key: "page 7 is lost"}))).step
+
+    assert isinstance(step, Hold), step
+    assert "cannot be restored (page 7 is lost)" in step.because
 
 
 def test_of_several_ordered_snapshots_the_last_one_alone_counts() -> None:

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-import mmap
 import time
 from contextlib import suppress
 from functools import partial
@@ -98,17 +97,6 @@ def spoil_the_database(node: Node) -> None:
     """Overwrite both of its meta pages: etcd panics over it, and its log is sound."""
     with (node.data / "member" / "snap" / "db").open("r+b") as raw:
         raw.write(b"\xff" * 8192)
-
-
-def rot_a_page(node: Node, holding: bytes) -> None:
-    """Zero the pages of its database in which these bytes lie; an etcd that runs and does not read them goes on."""
-    with (node.data / "member" / "snap" / "db").open("r+b") as raw:
-        content = raw.read()
-        pages = [at for at in range(0, len(content), mmap.PAGESIZE) if holding in content[at : at + mmap.PAGESIZE]]
-        assert pages, f"{holding!r} is not in the database yet"
-        for at in pages:
-            raw.seek(at)
-            raw.write(bytes(mmap.PAGESIZE))
 
 
 def spoil_snapshot(file: Path, harm: str = "flipped") -> None:

@@ -20,6 +20,8 @@ if TYPE_CHECKING:
 FAILED = pytest.StashKey[bool]()
 FLEET_BIRTH = 30
 """Seconds for a fleet that is only the scene of a test: the birth tests have the strict deadline."""
+WORN = 40_000
+"""Writes after which a fleet is replaced: every judgement reads them all, and a long file would take ever longer."""
 
 
 def has_failed(request: pytest.FixtureRequest) -> bool:
@@ -88,6 +90,8 @@ class Scene:
         except BaseException:
             self.end(failed=True)
             raise
+        if len(fleet.ledger.book.puts) > WORN:
+            self.end()
 
     def end(self, *, failed: bool = False) -> None:
         fleet, self.fleet = self.fleet, None

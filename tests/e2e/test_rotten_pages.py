@@ -6,8 +6,10 @@ from typing import TYPE_CHECKING
 
 import pytest
 
+from eco.core.model import DATABASE, MEMBER
 from tests.e2e.patience import eventually
-from tests.e2e.recovery import QUICK, destroy, others, power_off, rot_a_page, snapshots
+from tests.e2e.recovery import QUICK, destroy, others, power_off, snapshots
+from tests.etcd.stored import rot
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -27,7 +29,7 @@ def written(fleet: Fleet, node: Node) -> None:
     eventually(lambda: snapshots(fleet), 30, "the first snapshot")
     for key in KEYS:
         node.etcd.put(key, "x" * 200)
-    database = node.data / "member" / "snap" / "db"
+    database = node.data / MEMBER / DATABASE
     eventually(lambda: KEYS[-1].encode() in database.read_bytes(), 10, "they are in the database")
 
 
@@ -45,7 +47,7 @@ def test_a_survivors_log_outlives_a_page_of_its_database(new_fleet: Callable[...
     power_off(fleet.nodes.values())
 
     destroy(others(fleet, survivor))
-    rot_a_page(survivor, KEYS[50].encode())
+    rot(survivor.data / MEMBER / DATABASE, KEYS[50].encode())
 
     assert missing_after_a_recovery(fleet) == []
 
@@ -56,7 +58,7 @@ def test_no_snapshot_is_stored_of_a_database_that_has_lost_a_page(new_fleet: Cal
     owner = fleet[fleet.leader().status()["backup"]["owner"]]
     eventually(lambda: owner.etcd.get(KEYS[-1]), 10, "the owner has them")
 
-    rot_a_page(owner, KEYS[50].encode())
+    rot(owner.data / MEMBER / DATABASE, KEYS[50].encode())
 
     def another_has_taken_over() -> bool:
         leader = fleet.leader()

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import hashlib
+import mmap
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any, NamedTuple
 
@@ -87,3 +88,14 @@ def fingerprint(directory: Path) -> dict[str, tuple[int, int, str]]:
         for path in sorted(directory.rglob("*"))
         if path.is_file()
     }
+
+
+def rot(database: Path, holding: bytes) -> None:
+    """Zero the pages of a database in which these bytes lie; an etcd that runs and does not read them goes on."""
+    with database.open("r+b") as raw:
+        content = raw.read()
+        pages = [at for at in range(0, len(content), mmap.PAGESIZE) if holding in content[at : at + mmap.PAGESIZE]]
+        assert pages, f"{holding!r} is not in the database yet"
+        for at in pages:
+            raw.seek(at)
+            raw.write(bytes(mmap.PAGESIZE))

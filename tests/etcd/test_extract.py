@@ -18,7 +18,6 @@ from eco.etcd.leashed import leashed
 from tests.etcd import bench
 from tests.etcd.servers import Server, serving, until
 from tests.etcd.stored import SECONDS, Pair, fingerprint, leader_first
-from tests.etcd.test_bolt import small
 from tests.etcd.test_wal import fields
 from tests.support import wait_until, wait_until_sync
 
@@ -213,17 +212,6 @@ async def test_a_log_whose_database_is_garbage_goes_on_from_another_one(each: Be
 
         assert set(await each.holds(extracted.db)) == {"early", *(f"late/{number}" for number in range(30))}
     assert (extracted.how, extracted.dropped) == (How.WHOLE, None)
-
-
-def test_a_database_that_has_lost_a_page_is_none_to_go_on_from(tmp_path: Path) -> None:
-    database = small().save(tmp_path / "db")
-    with database.open("r+b") as raw:
-        raw.seek(2 * 4096)
-        raw.write(bytes(4096))
-
-    assert bolt.read(database).revision == 9
-    with pytest.raises(Corrupt, match="page 2"):
-        _base(tmp_path, None)
 
 
 async def test_a_log_that_does_not_go_back_to_another_database_gives_nothing(bench: Bench) -> None:

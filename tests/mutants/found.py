@@ -54,8 +54,8 @@ FOUND = (
     mutant(
         "found: a cluster in another store is forgotten with its last node",
         "eco/core/seeding.py",
-        "if memory.elsewhere:",
-        "if False:",
+        "if elsewhere := sorted(",
+        "if elsewhere := [] and sorted(",
         f"{MISTAKES}no_empty_cluster_is_born_of_replacements_that_were_given_another_store",
     ),
     mutant(
@@ -502,10 +502,10 @@ FOUND = (
     ),
     mutant(
         "found: a lost page is noticed after the extraction",
-        "eco/etcd/extract.py",
-        "return bolt.check(database)",
-        "return bolt.read(database)",
-        "tests/etcd/test_extract.py::test_a_database_that_has_lost_a_page_is_none_to_go_on_from",
+        "eco/agent/restoring.py",
+        "bolt.check, extracted.db",
+        "bolt.read, extracted.db",
+        "tests/agent/test_agent_restoring_for_real.py::test_a_log_whose_database_is_garbage_is_kept_whole_by_a_snapshot",
     ),
     mutant(
         "found: a founder does not hear of another store",

@@ -97,10 +97,10 @@ TRACES = (
         (
             Edit(
                 VIEW,
-                "return ephemeral or mine or self.deleted(last)",
+                "return last.medium is Medium.EPHEMERAL or mine or self.deleted(last) or given_up",
                 "return True",
             ),
-            Edit(VIEW, 'return ephemeral or volume == last.volume != ""', "return True"),
+            Edit(VIEW, 'return last.medium is Medium.EPHEMERAL or volume == last.volume != ""', "return True"),
         ),
         (f"{RECOVERIES}volumes_that_mount_late_are_no_lost_disks_trace04",),
     ),

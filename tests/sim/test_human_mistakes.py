@@ -197,8 +197,13 @@ def test_disks_that_were_persistent_are_not_lost_because_the_next_ones_are_ephem
 
         assert generations(stage) == [1]
         assert "not on the one recorded for me" in says(stage.machines["a"])
+        for key in [each for each in stage.store.objects if "/snapshots/" in each]:
+            del stage.store.objects[key]
+        stage.judge.obeying = True
+        await accept_loss(stage, lost=tuple((v.name, v.incarnation) for v in stage.judge.charters[1].founders))
+        await stage.until(founded(2), WELL, "a person has given them up")
 
-    told("abc", story)
+    told("abc", story, loses=True)
 
 
 def test_nodes_that_become_ephemeral_one_by_one_take_part_again() -> None:

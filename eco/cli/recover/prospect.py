@@ -85,6 +85,7 @@ class Prospect(Struct, frozen=True):
 
 def prospect(o: Observation, policy: Policy, order: Order | None = None) -> Prospect:
     """What follows from the facts, and from the order if it were written."""
+    o = _as_found(o)
     view = View(o)
     as_it_is = View(_with(o, order))
     ordered = frozen_view(as_it_is.o)
@@ -111,9 +112,8 @@ def prospect(o: Observation, policy: Policy, order: Order | None = None) -> Pros
 
 def _obstacle(view: View, source: DataSet | Snapshot | None, policy: Policy) -> str:
     """What keeps the next generation from being founded: from what is left; or born, where nothing ever was, or is."""
-    accepted = view.may_begin_empty
-    if view.charter is None or (source is None and accepted):
-        return seeding.obstacle_to_birth(view, PATIENT, policy)
+    if view.charter is None or (source is None and view.may_begin_empty):
+        return survivors.unusable(view, survivors.ordered(view)) or seeding.obstacle_to_birth(view, PATIENT, policy)
     obstacle = claims.obstacle_to_claim(view, PATIENT, policy)
     return obstacle or ("" if source is not None else "nothing is left that the cluster could be restored from")
 
@@ -178,6 +178,16 @@ def _as_if_frozen(sight: Sight[Report], number: int) -> Sight[Report]:
             return sight
         case _:
             assert_never(sight.value.holding)
+
+
+def _as_found(o: Observation) -> Observation:
+    """The look without the snapshots that agents have found to be corrupt: only who has fetched one knows."""
+    if isinstance(o.archive, Unknown):
+        return o
+    found = {key: f"{name} has found it corrupt" for name, r in View(o).reports.items() for key in r.condemned}
+    archive = o.archive.value
+    sound = tuple(each for each in archive.snapshots if each.key not in found)
+    return replace(o, archive=Known(replace(archive, snapshots=sound, condemned={**found, **archive.condemned})))
 
 
 def _with(o: Observation, order: Order | None) -> Observation:
