@@ -240,7 +240,7 @@ def test_the_whole_group_is_replaced_by_others_row40(new_fleet: Callable[..., Fl
     fleet.group.publish()
 
     revive([fleet[name] for name in "def"])
-    fleet["d"].explains("sign of life", 30)
+    fleet["d"].explains("watching the registry", 30)
 
     charter = recovered(fleet, since, 2, within=220)
     assert charter["origin"] == "a snapshot"
