@@ -349,7 +349,8 @@ class Ledger(Recording):
 
     def longest_gap(self, since: float, until: float | None = None) -> float:
         """The longest time without an acknowledgement since then, in seconds."""
-        return self.refresh().longest_gap(since, until or time.monotonic() - 0.05)
+        until = until or time.monotonic() - 0.05  # before the log is read: the time that takes is no gap
+        return self.refresh().longest_gap(since, until)
 
     def failures(self, since: float, *, except_through: Iterable[str] = ()) -> list[Failed]:
         """Writes begun since then that failed, leaving out those through these addresses."""

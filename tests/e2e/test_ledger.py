@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 import shutil
 import signal
+import time
 from contextlib import closing
 from typing import TYPE_CHECKING
 
@@ -12,7 +13,7 @@ import pytest
 from msgspec.structs import replace
 
 from tests.e2e.bystander import Bystander
-from tests.e2e.ledger import Ledger, Lineages, LostWritesError, SplitBrainError, VerdictError, VoidError
+from tests.e2e.ledger import Book, Ledger, Lineages, LostWritesError, SplitBrainError, VerdictError, VoidError
 from tests.e2e.patience import eventually
 from tests.e2e.plain import PlainEtcd
 from tests.e2e.processes import naming
@@ -82,6 +83,15 @@ def test_the_load_shares_its_part_of_the_processors_with_nobody(
     (load,) = naming(book.directory)
 
     assert os.getsid(load) == load
+
+
+def test_the_time_that_reading_the_log_takes_is_no_gap(tmp_path: Path) -> None:
+    class Starved(Ledger):
+        def refresh(self) -> Book:
+            time.sleep(1)
+            return super().refresh()
+
+    assert Starved(tmp_path, ()).longest_gap(time.monotonic()) < 0.5
 
 
 def test_a_write_deleted_behind_its_back_is_named(
