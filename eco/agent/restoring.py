@@ -241,18 +241,21 @@ class Restoring:
         return extracted.db, extracted.kept_index, extracted.because if extracted.dropped else ""
 
     async def _extracted(self, job: Job, member: Path, place: Path) -> extract.Extracted:
-        """What a data set amounts to. Where its database is garbage, its log goes on from a snapshot."""
-        try:
+        """What a data set amounts to. Where its database is garbage, or etcd dies before all of its log is applied,
+        the log goes on from a snapshot; only where that fails, too, is the data set taken for what it gives alone."""
+        if not job.spares:
             return await self._sound(member, place)
-        except Corrupt as fault:
-            garbage = fault
+        with suppress(Corrupt):
+            extracted = await self._sound(member, place)
+            if extracted.kept_index >= extracted.last_index:
+                return extracted
         for snapshot in job.spares:
             spare = place / "spare.db"
             with suppress(Corrupt):
                 await self._archive.fetch(snapshot, spare, partial(self._tell, "download"))
                 return await self._sound(member, place, spare)
             spare.unlink(missing_ok=True)
-        raise garbage
+        return await self._sound(member, place)
 
     async def _sound(self, member: Path, place: Path, spare: Path | None = None) -> extract.Extracted:
         """Extract, and look at every page: a lost one that only the restore finds would cost the log, too."""

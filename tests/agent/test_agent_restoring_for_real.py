@@ -97,7 +97,13 @@ def lose_a_page(database: Path) -> None:
     bolt.read(database)
 
 
-@pytest.mark.parametrize("harm", [lose_all, lose_a_page])
+def garble_a_record(database: Path) -> None:
+    """Every page is sound, and etcd dies of a record that is no `KeyValue`."""
+    database.write_bytes(database.read_bytes().replace(b"\x0a\x08late/010", b"\xff" * 10))
+    bolt.check(database)
+
+
+@pytest.mark.parametrize("harm", [lose_all, lose_a_page, garble_a_record])
 async def test_a_log_whose_database_is_garbage_is_kept_whole_by_a_snapshot(
     etcd_binaries: Binaries, addresses: Addresses, tmp_path: Path, harm: Callable[[Path], None]
 ) -> None:
@@ -116,10 +122,16 @@ async def test_a_log_whose_database_is_garbage_is_kept_whole_by_a_snapshot(
             }
             snapshot = await archive.save(stream, **about, progress=lambda _: None)  # type: ignore[arg-type]
         await stored.put(server, *(f"late/{number:03}" for number in range(200)))
-        revision, database = (await client.status(server.urls)).revision, server.directory / "member" / "snap" / "db"
-        await wait_until(lambda: b"late/199" in database.read_bytes(), 10, "all is in the database")
+        database = server.directory / "member" / "snap" / "db"
+        await wait_until(lambda: b"late/199" in database.read_bytes(), 10, "they are in the database")
+        server.kill()
+    behind = database.read_bytes()
+    async with serving([server], client := EtcdClient()):
+        await stored.put(server, "in the log alone")
+        revision = (await client.status(server.urls)).revision
         server.kill()
     await stored.close()
+    database.write_bytes(behind)
     harm(database)
     data = EtcdDirectory(server.directory, "a")
     side = Side(2, "33333333", "k-g2-token", Origin.SURVIVOR, MEMBER, bump=False)
@@ -130,11 +142,12 @@ async def test_a_log_whose_database_is_garbage_is_kept_whole_by_a_snapshot(
     for spares in ((), (snapshot,)):
         await worker.begin(dataclasses.replace(job, spares=spares))
         await wait_until(lambda: not worker.work.busy, 60, "it is made ready, or hopeless")
-        assert (worker.work.failed, worker.work.stage == "ready") == ("", spares != ()), worker.work
+        restored = data.look(running=False).restored
+        kept = restored is not None and not restored.dropped
+        assert (worker.work.failed, kept) == ("", spares != ()), worker.work
 
-    restored = data.look(running=False).restored
     assert restored is not None
-    assert (restored.revision, restored.dropped) == (revision, "")
+    assert restored.revision == revision
     data.close()
 
 

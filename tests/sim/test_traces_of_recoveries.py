@@ -8,6 +8,7 @@ import pytest
 from msgspec.structs import replace
 
 from eco.core.model import Order, Pledge, Presence
+from eco.errors import Unavailable
 from eco.sim.stage import Stage, healthy
 from tests.sim.stories import (
     INSTANT,
@@ -499,21 +500,29 @@ def test_a_founding_whose_create_got_no_answer_is_known_for_ones_own_trace16() -
 
 
 def test_a_generation_that_lies_beside_an_empty_disk_is_not_lost_trace20() -> None:
-    """All disks were wiped; who founded generation 2 from the snapshot is paused before it is in its place."""
+    """All disks were wiped; who founded generation 2 from the snapshot cannot begin to put it in its place. Then
+    comes a, whose turn it would be to found the next one."""
+
+    def refuse(label: str) -> None:
+        if label == "swap.begin":
+            raise Unavailable("the disk does not take the stamp")
 
     async def story(stage: Stage) -> None:
         await stage.until(lambda stage: bool(stage.snapshots), WELL, "backed up")
         for machine in stage.machines.values():
             wipe(machine)
+        founder = stage.machines["b"]
+        founder.ambush = refuse
         await stage.until(founded(2), WELL, "founded", every=INSTANT)
-        founder = stage.machines[stage.judge.charters[2].by]
-        founder.set_paused(paused=True)
+        stage.provider.desired += 1
+        stage.add("a").start_agent()
         await stage.for_seconds(LONG)
         assert generations(stage) == [1, 2]
-        founder.set_paused(paused=False)
-        await stage.until(healthy("abc"), WELL, "restored")
+        assert founder.volume.files is None
+        founder.ambush = None
+        await stage.until(healthy("abcd"), WELL, "restored")
 
-    assert generations(told("abc", story, snapshots_every=60, loses=True)) == [1, 2]
+    assert generations(told("bcd", story, snapshots_every=60, loses=True)) == [1, 2]
 
 
 def test_what_was_made_ready_for_a_burnt_number_is_not_founded_for_the_next_trace21() -> None:
