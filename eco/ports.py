@@ -220,7 +220,7 @@ class Archive(Protocol):
         """
 
     async def fetch(self, snapshot: Snapshot, into: Path, progress: Callable[[float], None]) -> None:
-        """Download, unpack and verify it into the new file `into`, a database without trailing hash.
+        """Download, unpack and verify it, page by page, into the new file `into`, a database without trailing hash.
 
         The file is not synced: whoever keeps it does that. `progress` hears the fraction done. Raises `Corrupt` when it
         is not what its manifest says (it is condemned then, and `look` shows it no more), `Unavailable` or `Refused`

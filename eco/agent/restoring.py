@@ -258,7 +258,7 @@ class Restoring:
         return await self._sound(member, place)
 
     async def _sound(self, member: Path, place: Path, spare: Path | None = None) -> extract.Extracted:
-        """Extract, and look at every page: a lost one that only the restore finds would cost the log, too."""
+        """Extract, and look at every page: etcd would end over a lost one after the founding."""
         from eco.etcd.copies import in_thread  # noqa: PLC0415 - as the tools
 
         extracted = await self._tools.extract(member, place / "extracted", self._tell, spare)

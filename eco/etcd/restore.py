@@ -7,8 +7,7 @@ its log bears the ids that were computed beforehand and its database opens.
 A restore that may have lost writes raises the revision and marks everything before as compacted, so
 that no client sees a revision come back with other content, and every watch is told.
 
-The tool is given an excerpt (`eco.etcd.grafting`), so that the database is written once. Meanwhile every page of it
-is checked, and the disk takes it.
+The tool is given an excerpt (`eco.etcd.grafting`), so that the database is written once. Meanwhile the disk takes it.
 """
 
 from __future__ import annotations
@@ -81,7 +80,7 @@ async def restore(  # noqa: PLR0913 - whose data it becomes has that many parts
 ) -> Restored:
     """Make `into/member` of a database; what is in `into` is removed first, so `db` lies elsewhere.
 
-    A snapshot's hash is the business of whoever fetches it. The one member is called `name`, has `peer_url`
+    Hash and pages are the business of whoever brings it. The one member is called `name`, has `peer_url`
     and the ids that follow from it and `token`.
     `draft`: the file, on the filesystem of `into`, is used up; any other is only read.
     `lossy`: the revision is raised by `BUMP`, from that of the database or from `beyond`, whichever is
@@ -104,10 +103,9 @@ async def restore(  # noqa: PLR0913 - whose data it becomes has that many parts
     )
     progress("restore", 0.0)
     on_effect("restore.run")
-    raised, _, _ = await together(
+    raised, _ = await together(
         (
             order.run(identity, by=BUMP + max(0, beyond - before.revision) if lossy else 0),
-            in_thread("checking", _check, db, seconds=LONG + size / SLOWEST),
             in_thread("flushing", _flush, db, seconds=LONG + size / SLOWEST),
         )
     )
@@ -197,12 +195,6 @@ def _before(db: Path, excerpt: Path) -> tuple[Database, int]:
         told = bolt.read(db)
         grafting.excerpt(db, excerpt)
         return told, db.stat().st_size
-
-
-def _check(db: Path) -> None:
-    """etcd would end over a damaged page at its start: after the founding, when no other source can be taken."""
-    with explained(db):
-        bolt.check(db)
 
 
 def _flush(db: Path) -> None:

@@ -26,11 +26,9 @@ from msgspec.structs import replace
 
 from eco.core.model import ArchiveView, Seal, Snapshot
 from eco.errors import Bug, Corrupt, Refused, Unavailable
-from eco.etcd import bolt
 from eco.formats import Newer, dump, parse
 from eco.snapshots import naming, reading, sealing
 from eco.snapshots.keys import KeyFiles
-from eco.snapshots.stages import in_thread
 from eco.snapshots.writing import Writing
 from eco.together import together
 
@@ -271,18 +269,12 @@ class Archive:
         return sealing.opening(await self._keys.open(seal.key, seal.wrapped), about)
 
     async def verify(self, snapshot: Snapshot, progress: Callable[[float], None], scratch: Path | None = None) -> None:
-        """As `fetch`, and every page of the database is looked at; nothing is kept.
+        """As `fetch`, but nothing is kept.
 
         `scratch` is a directory on a disk with room for it, by default the system's for temporary files.
         """
         with tempfile.TemporaryDirectory(prefix="eco-", dir=scratch) as directory:
-            path = Path(directory, "db")
-            await self.fetch(snapshot, path, progress)
-            try:
-                await in_thread(bolt.check, path)
-            except Corrupt as fault:
-                self._condemned[snapshot.key] = str(fault)
-                raise Corrupt(f"the snapshot {snapshot.key} is corrupt: {fault}") from fault
+            await self.fetch(snapshot, Path(directory, "db"), progress)
 
     # ------------------------------------------------------------ one less
 

@@ -103,9 +103,9 @@ def garble_a_record(database: Path) -> None:
     bolt.check(database)
 
 
-@pytest.mark.parametrize("harm", [lose_all, lose_a_page, garble_a_record])
+@pytest.mark.parametrize(("harm", "lags"), [(lose_all, True), (lose_a_page, False), (garble_a_record, True)])
 async def test_a_log_whose_database_is_garbage_is_kept_whole_by_a_snapshot(
-    etcd_binaries: Binaries, addresses: Addresses, tmp_path: Path, harm: Callable[[Path], None]
+    etcd_binaries: Binaries, addresses: Addresses, tmp_path: Path, harm: Callable[[Path], None], *, lags: bool
 ) -> None:
     (server,), client, stored = founders(etcd_binaries.etcd, addresses.several(1), tmp_path), EtcdClient(), Stored()
     archive = Archive(MemoryStore(), "k")
@@ -127,11 +127,13 @@ async def test_a_log_whose_database_is_garbage_is_kept_whole_by_a_snapshot(
         server.kill()
     behind = database.read_bytes()
     async with serving([server], client := EtcdClient()):
-        await stored.put(server, "in the log alone")
+        await stored.put(server, "last")
         revision = (await client.status(server.urls)).revision
+        await wait_until(lambda: bolt.read(database).revision == revision, 10, "all is in the database")
         server.kill()
     await stored.close()
-    database.write_bytes(behind)
+    if lags:
+        database.write_bytes(behind)
     harm(database)
     data = EtcdDirectory(server.directory, "a")
     side = Side(2, "33333333", "k-g2-token", Origin.SURVIVOR, MEMBER, bump=False)

@@ -17,7 +17,6 @@ from eco.etcd import bolt, ids, install
 from eco.etcd.restore import BUMP
 from tests.e2e.processes import PROC
 from tests.etcd import bench
-from tests.etcd.bbolt import File, elsewhere, facts, inline, revision
 from tests.etcd.servers import Server, founders, output, serving, until
 from tests.etcd.stored import fingerprint
 from tests.small_disks import needs_mount, small_disk
@@ -115,18 +114,6 @@ async def test_a_members_own_database_needs_no_hash(bench: Bench) -> None:
 
     async with serving([server], bench.client):
         assert set(await bench.stored.everything(server)) == {*KEYS, "leased"}
-
-
-async def test_a_damaged_page_beside_the_way_to_the_last_key_is_found(bench: Bench) -> None:
-    file, server = File(), bench.fresh()
-    leaves = [(revision(main), file.put_leaf([(revision(main), b"")])) for main in (2, 3)]
-    file.put_root({b"key": elsewhere(file.put_branch(leaves)), b"meta": inline(facts())})
-    file.pages[leaves[0][1]] = b""
-
-    with pytest.raises(Corrupt, match="where page 2 should be"):
-        await bench.restore(file.save(bench.home / "db"), server)
-
-    assert not (server.directory / "member").exists()
 
 
 @pytest.mark.parametrize("content", [b"", b"nonsense", bytes(1 << 16)])

@@ -508,6 +508,20 @@ FOUND = (
         "tests/agent/test_agent_restoring_for_real.py::test_a_log_whose_database_is_garbage_is_kept_whole_by_a_snapshot",
     ),
     mutant(
+        "found: entries are dropped before a snapshot is tried under them",
+        "eco/agent/restoring.py",
+        "if extracted.kept_index >= extracted.last_index:",
+        "if True:",
+        "tests/agent/test_agent_restoring_for_real.py::test_a_log_whose_database_is_garbage_is_kept_whole_by_a_snapshot",
+    ),
+    mutant(
+        "found: a snapshot that has lost a page is not condemned",
+        "eco/snapshots/reading.py",
+        "bolt.check(path)",
+        "bolt.read(path)",
+        "tests/snapshots/test_fetching.py::test_a_snapshot_that_has_lost_a_page_is_condemned_when_it_is_fetched",
+    ),
+    mutant(
         "found: a founder does not hear of another store",
         "eco/status/page.py",
         "elsewhere=d.memory.elsewhere,",
@@ -528,12 +542,17 @@ FOUND = (
         "if False:",
         f"{MISTAKES}an_order_is_void_after_a_quorum_has_served_without_the_store",
     ),
-    mutant(
+    Mutant(
         "found: a disk of then lives as long as today's",
-        "eco/core/view.py",
-        "return last.medium is Medium.EPHEMERAL or mine or",
-        "return self.medium_of(self.o.me) is Medium.EPHEMERAL or mine or",
-        f"{MISTAKES}disks_that_were_persistent_are_not_lost_because_the_next_ones_are_ephemeral",
+        tuple(
+            Edit(
+                "eco/core/view.py",
+                f"return last.medium is Medium.EPHEMERAL or {rest}",
+                f"return self.medium_of(self.o.me) is Medium.EPHEMERAL or {rest}",
+            )
+            for rest in ("mine", "volume")
+        ),
+        (f"{MISTAKES}disks_that_were_persistent_are_not_lost_because_the_next_ones_are_ephemeral",),
     ),
     mutant(
         "found: a paused node's empty directory counts as wiped",

@@ -209,13 +209,15 @@ def read_but_not_checked(database: bytes, path: Path) -> bytes:
     raise AssertionError("every page that counts is on the way")
 
 
-async def test_verifying_looks_at_every_page(vault: Vault, taken: Taken, tmp_path: Path) -> None:
+async def test_a_snapshot_that_has_lost_a_page_is_condemned_when_it_is_fetched(
+    vault: Vault, taken: Taken, tmp_path: Path
+) -> None:
     """One that opens, and whose hashes agree: an etcd with a broken disk has sent it."""
     database = read_but_not_checked(taken.raw[:-32], tmp_path / "candidate")
     raw = database + hashlib.sha256(database).digest()
     snapshot = forged(vault, await vault.save(taken.raw), raw)
     with pytest.raises(Corrupt, match=f"the snapshot {snapshot.key} is corrupt: "):
-        await vault.archive.verify(snapshot, silent, tmp_path)
+        await vault.archive.fetch(snapshot, tmp_path / "db", silent)
     assert (await vault.archive.look()).snapshots == ()
     assert left(tmp_path) == []
 

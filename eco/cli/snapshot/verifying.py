@@ -78,7 +78,6 @@ async def _revision(archive: Archive, snapshot: Snapshot, progress: Callable[[fl
     with tempfile.TemporaryDirectory(prefix="eco-") as directory:
         path = Path(directory, "db")
         await archive.fetch(snapshot, path, progress)
-        await in_thread(bolt.check, path)
         return (await in_thread(bolt.read, path)).revision
 
 
