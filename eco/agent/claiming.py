@@ -15,7 +15,20 @@ from msgspec.structs import replace
 
 from eco.agent import seen
 from eco.agent.restoring import Job
-from eco.core.model import DATABASE, MEMBER, Charter, DataSet, Origin, Pledge, Restored, Running, Side, Stamp, Verdict
+from eco.core.model import (
+    DATABASE,
+    MEMBER,
+    Charter,
+    DataSet,
+    Holding,
+    Origin,
+    Pledge,
+    Restored,
+    Running,
+    Side,
+    Stamp,
+    Verdict,
+)
 from eco.core.sight import Known
 from eco.core.survivors import highest_revision, preceding
 from eco.core.view import view_of
@@ -97,9 +110,11 @@ class Claiming(Struct, frozen=True):
             self.world.data.stamp("restore.stamp", replace(_without_side(disk.stamp), side=side))
         source = self._place(step.source, disk) if isinstance(step.source, DataSet) else step.source
         # Of a generation that ended soon nobody may know how far it came. So each has a span of revisions of its own.
-        beyond = max(highest_revision(view_of(o)), (step.number - 1) * BUMP)
-        spares = preceding(view_of(o), step.source) if isinstance(step.source, DataSet) else ()
-        await self.world.restoring.begin(Job(side, source, o.me, peer_url, beyond, spares))
+        view = view_of(o)
+        beyond = max(highest_revision(view), (step.number - 1) * BUMP)
+        spares = preceding(view, step.source) if isinstance(step.source, DataSet) else ()
+        wary = Holding.DAMAGED in {view.holding, *(report.holding for report in view.reports.values())}
+        await self.world.restoring.begin(Job(side, source, o.me, peer_url, beyond, spares, wary))
         return f"generation {step.number} is being made ready from {side.source}"
 
     def _place(self, source: DataSet, disk: Disk) -> Path:

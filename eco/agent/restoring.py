@@ -42,12 +42,14 @@ FIRST_PAUSE, LONGEST_PAUSE = 2.0, 60.0
 """Seconds before what failed may be tried again."""
 SLACK = 128 << 20
 """Bytes that two fresh logs of etcd take."""
+TRIAL = "trial"
+"""The directory, in a side's, in which a database is tried out."""
 
 
 class Tools(Protocol):
     """What makes databases of data sets, and data sets of databases. Raises `Unavailable`, `Corrupt`.
 
-    Both work only below `into`, which they make.
+    They work only below `into`, which they make.
     """
 
     async def extract(
@@ -57,6 +59,9 @@ class Tools(Protocol):
 
     async def restore(self, db: Path, into: Path, job: Job, *, lossy: bool, progress: Progress) -> restore.Restored:
         """As `eco.etcd.restore.restore`, of a database that was verified. Below the parent of `into` it is a draft."""
+
+    async def try_out(self, db: Path, into: Path, job: Job) -> None:
+        """See that etcd starts on a database, once restored. One below `into` is used up; nothing is left there."""
 
 
 class EtcdTools(Struct, frozen=True):
@@ -92,6 +97,19 @@ class EtcdTools(Struct, frozen=True):
             progress=progress,
         )
 
+    async def try_out(self, db: Path, into: Path, job: Job) -> None:
+        """As `Tools.try_out`."""
+        from eco.etcd.copies import in_thread  # noqa: PLC0415 - see above
+        from eco.etcd.extract import start_once  # noqa: PLC0415 - see above
+
+        with explained(db):
+            told = bolt.read(db)
+        try:
+            await self.restore(db, into / "data", job, lossy=False, progress=lambda _stage, _share: None)
+            await start_once(into / "data", told, self.binaries)
+        finally:
+            await in_thread("clearing", partial(shutil.rmtree, into, ignore_errors=True))
+
 
 @dataclass(frozen=True)
 class Job:
@@ -99,7 +117,8 @@ class Job:
 
     `name` and `peer_url` are its member's. Each look finds the rest anew, which makes no other job of it: `beyond` is
     the highest revision that clients may have seen, `spares` are snapshots that a data set's log may go on from,
-    should its own database be garbage.
+    should its own database be garbage. `wary`: etcd has died of somebody's data, which may have been made of this
+    very source; so nothing is made ready that etcd was not seen to start on, though that takes time.
     """
 
     side: Side
@@ -108,6 +127,7 @@ class Job:
     peer_url: str
     beyond: int = field(default=0, compare=False)
     spares: tuple[Snapshot, ...] = field(default=(), compare=False)
+    wary: bool = field(default=False, compare=False)
 
 
 class Restoring:
@@ -234,37 +254,48 @@ class Restoring:
         """The database that the source gives, the last raft index in it (0 if it tells that itself), and what was
         dropped on the way."""
         if isinstance(job.source, Snapshot):
-            db = place / "fetched.db"
-            await self._archive.fetch(job.source, db, partial(self._tell, "download"))
-            return db, job.source.consistent_index, ""
+            if job.wary:  # fetched twice, for the disk need not have room for two
+                await self._try_out(job, await self._fetched(job.source, place / TRIAL), place)
+            return await self._fetched(job.source, place), job.source.consistent_index, ""
         extracted = await self._extracted(job, job.source, place)
         return extracted.db, extracted.kept_index, extracted.because if extracted.dropped else ""
 
+    async def _fetched(self, snapshot: Snapshot, place: Path) -> Path:
+        with explained(place):
+            place.mkdir(mode=0o700, exist_ok=True)  # noqa: ASYNC240 - one entry, beside what was just made
+        await self._archive.fetch(snapshot, place / "fetched.db", partial(self._tell, "download"))
+        return place / "fetched.db"
+
     async def _extracted(self, job: Job, member: Path, place: Path) -> extract.Extracted:
-        """What a data set amounts to. Where its database is garbage, or etcd dies before all of its log is applied,
-        the log goes on from a snapshot; only where that fails, too, is the data set taken for what it gives alone."""
-        if not job.spares:
-            return await self._sound(member, place)
-        with suppress(Corrupt):
-            extracted = await self._sound(member, place)
-            if extracted.kept_index >= extracted.last_index:
-                return extracted
+        """What a data set amounts to. Where its database is garbage, its log goes on from a snapshot."""
+        try:
+            return await self._sound(job, member, place)
+        except Corrupt as fault:
+            garbage = fault
         for snapshot in job.spares:
             spare = place / "spare.db"
             with suppress(Corrupt):
                 await self._archive.fetch(snapshot, spare, partial(self._tell, "download"))
-                return await self._sound(member, place, spare)
+                return await self._sound(job, member, place, spare)
             spare.unlink(missing_ok=True)
-        return await self._sound(member, place)
+        raise garbage
 
-    async def _sound(self, member: Path, place: Path, spare: Path | None = None) -> extract.Extracted:
-        """Extract, and look at every page: etcd would end over a lost one after the founding."""
+    async def _sound(self, job: Job, member: Path, place: Path, spare: Path | None = None) -> extract.Extracted:
+        """Extract, and look at every page: etcd would end over a lost one after the founding. A database that is taken
+        as it lay is tried out where there is a doubt: etcd may have died of it, and not of the log."""
         from eco.etcd.copies import in_thread  # noqa: PLC0415 - as the tools
+        from eco.etcd.extract import How  # noqa: PLC0415 - as the tools
 
         extracted = await self._tools.extract(member, place / "extracted", self._tell, spare)
         with explained(extracted.db):
             await in_thread("checking", bolt.check, extracted.db)
+        if extracted.how is How.RAW or (extracted.how is How.APPLIED and job.wary):
+            await self._try_out(job, extracted.db, place)
         return extracted
+
+    async def _try_out(self, job: Job, db: Path, place: Path) -> None:
+        self._tell("try", 0.0)
+        await self._tools.try_out(db, place / TRIAL, job)
 
     def _seal(self, place: Path, member: Path, restored: Restored) -> None:
         """What led to it goes, what counts is put in its place, and all is on the disk before we say so."""

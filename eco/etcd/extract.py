@@ -154,7 +154,7 @@ class _Work(Struct, frozen=True):
                 return _told(await self.applied(log, end, index, start), how, log, index, faults)
             except Corrupt as fault:
                 faults[str(fault)] = None
-                await self.control(fault)
+                await _control(fault, self.database, self.member, self.into, self.binaries)
         await in_thread("clearing", self.durable.clear, "extract.raw", self.into)
         return _told(base, How.RAW, log, held, faults)
 
@@ -189,24 +189,6 @@ class _Work(Struct, frozen=True):
             if _read(database).consistent_index < index:
                 raise
 
-    async def control(self, fault: Corrupt) -> None:
-        """See that this etcd is of the right version and runs on other data, so that its end was the data's fault.
-
-        Raises `Unavailable`.
-        """
-        oldest = await in_thread("reading the version", _written_by, self.database, self.member / "wal")
-        if oldest is not None and not oldest <= self.binaries.version.minor <= oldest + 1:
-            raise Unavailable(
-                f"etcd 3.{oldest} or 3.{oldest + 1} is needed for this data, and {self.binaries.etcd} is "
-                f"{self.binaries.version}: {fault}"
-            )
-        home = self.into / "control"
-        await in_thread("clearing", self.durable.clear, "extract.control", home)
-        try:
-            await replay(home, 1, binaries=self.binaries, election_ms=self.election_ms, progress=lambda _: None)
-        except Corrupt as other:
-            raise Unavailable(f"etcd does not even run on an empty directory: {other}") from other
-
     def _files(self, home: Path, since: int, end: wal.End) -> list[tuple[Path, Path]]:
         """What is to be copied where to, the directories made: the log, the database, and etcd's snapshots up to it."""
         self.durable.clear("extract.copy", home)
@@ -230,6 +212,37 @@ class _Work(Struct, frozen=True):
                 if path.is_dir():
                     shutil.rmtree(path)
         return self.into / "db"
+
+
+async def start_once(data: Path, database: Database, binaries: Binaries) -> None:
+    """See that etcd starts on a data directory, which was restored of `database` for nothing else.
+
+    Pages can be sound and hold a record that etcd dies of. Raises `Corrupt` then, and `Unavailable` as `extract` does.
+    """
+    try:
+        await replay(data, 0, binaries=binaries, election_ms=ELECTION_MS, progress=lambda _: None)
+    except Corrupt as fault:
+        await _control(fault, database, data / MEMBER, data, binaries)
+        raise
+
+
+async def _control(fault: Corrupt, database: Database, member: Path, into: Path, binaries: Binaries) -> None:
+    """See that this etcd is of the right version and runs on other data, so that its end was the data's fault.
+
+    Raises `Unavailable`.
+    """
+    oldest = await in_thread("reading the version", _written_by, database, member / "wal")
+    if oldest is not None and not oldest <= binaries.version.minor <= oldest + 1:
+        raise Unavailable(
+            f"etcd 3.{oldest} or 3.{oldest + 1} is needed for this data, and {binaries.etcd} is "
+            f"{binaries.version}: {fault}"
+        )
+    home = into / "control"
+    await in_thread("clearing", Durable().clear, "extract.control", home)
+    try:
+        await replay(home, 1, binaries=binaries, election_ms=ELECTION_MS, progress=lambda _: None)
+    except Corrupt as other:
+        raise Unavailable(f"etcd does not even run on an empty directory: {other}") from other
 
 
 def _log(member: Path, held: int) -> tuple[wal.Log, wal.End | None, int]:

@@ -117,6 +117,8 @@ class Files:
     rotten: bool = False
     baseless: bool = False
     """It is the database alone that is rotten: with another one its log can be applied."""
+    garbled: bool = False
+    """Its database holds the whole log, and a record that etcd dies of: so does whatever is made of it."""
     altered: bool = False
     """A value in its database is another than the one that was written, and no checksum tells."""
     torn: bool = False

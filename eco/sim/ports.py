@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import asyncio
 import hashlib
+import shutil
 from datetime import datetime
 from typing import TYPE_CHECKING, Any, ClassVar, NoReturn
 
@@ -442,6 +443,8 @@ class StageGauges(Port):
 class StageTools(Port):
     """`eco.agent.restoring.Tools`: true files that tell nothing, and logs that tell all."""
 
+    _garbled: frozenset[bytes] = frozenset()
+
     async def extract(self, member: Path, into: Path, progress: Progress, spare: Path | None = None) -> Extracted:
         """As `Tools.extract`."""
         files = files_at(self._machine.volume, member.parent.name)
@@ -455,8 +458,12 @@ class StageTools(Port):
             self._stage.judge.torn |= {log.write}
             dropped, because, log = (log.index, log.index), "the last entry could not be kept", log.before
         db = into / "db"
-        _write(db, self._stage.new_database(log))
-        return Extracted(db, How.WHOLE, files.log.term, files.log.index, log.index, dropped, because)
+        content = self._stage.new_database(log)
+        _write(db, content)
+        how = How.APPLIED if files.garbled and not spare else How.WHOLE
+        if how is How.APPLIED:
+            self._garbled |= {content}
+        return Extracted(db, how, files.log.term, files.log.index, log.index, dropped, because)
 
     async def restore(self, db: Path, into: Path, job: Job, *, lossy: bool, progress: Progress) -> Restored:
         """As `Tools.restore`."""
@@ -468,11 +475,22 @@ class StageTools(Port):
         member = ids.founder_id((job.peer_url,), job.side.token)
         cluster = ids.cluster_id((member,))
         root = Entry(None, 1, 3, revision=revision, base=frozenset(log.writes()))
-        self._machine.made[job.side.number] = Files(member, cluster, root, root)
+        self._machine.made[job.side.number] = Files(member, cluster, root, root, garbled=self._kills(db))
         self._stage.restored(cluster, member, job.peer_url, root)
         made = into / "member"
         _write(made / "nothing", b"")
         return Restored(made, cluster, member, revision, lossy, (), "")
+
+    async def try_out(self, db: Path, into: Path, job: Job) -> None:
+        """As `Tools.try_out`."""
+        del job
+        kills = self._kills(db)
+        shutil.rmtree(into, ignore_errors=True)
+        if kills:
+            raise Corrupt("etcd dies of one of its records")
+
+    def _kills(self, db: Path) -> bool:
+        return db.read_bytes() in self._garbled
 
 
 def _write(path: Path, content: bytes) -> None:

@@ -415,7 +415,7 @@ class Stage:
         if machine.process is not process:
             return
         files = process.files
-        if trouble or files.unstartable:
+        if trouble or files.unstartable or files.garbled:
             refused = Exit.PORT_BUSY if trouble.endswith(NOT_MINE) else Exit.CRASHED
             self.end_process(process, refused if trouble else Exit.DAMAGED, trouble or "walpb: crc mismatch")
             return

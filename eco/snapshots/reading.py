@@ -1,8 +1,7 @@
 """The read path: a snapshot on its way from a store into a file, verified at every step.
 
 Its object has the size and hash that the manifest says; unpacked, it has those that the manifest says, and never
-more bytes; etcd's own hash at its end is right; and every page of the database is sound, at the
-revision that the manifest says.
+more bytes; etcd's own hash at its end is right; every page is sound; and the revision is the manifest's.
 Of one of the original operator's backups nothing is said but the stored size: it may be packed or not, end
 in etcd's hash or not (later versions wrote the bare database), and its name's revision was asked for before
 it was taken, so that it may hold more.
@@ -100,7 +99,7 @@ class _Reading:
 
 
 def _write(path: Path, file: BinaryIO, block: bytes) -> None:
-    """Have the disk begin to take it, so that whoever syncs the file does not wait for all of it.
+    """Write it, and have the disk begin to take it, so that whoever syncs the file does not wait for all of it.
 
     That is what Linux does of this advice for pages that are not written yet; they stay in the cache (mm/fadvise.c).
     """
@@ -128,8 +127,7 @@ def _created(path: Path, size: int) -> Iterator[BinaryIO]:
 
 
 def _agree(snapshot: Snapshot, path: Path) -> None:
-    """Compare what the database says with what was said of it. etcd would end over a damaged page at its start: after
-    the founding, when no other source can be taken."""
+    """Look at every page of the database, and compare what it says with what was said of it."""
     with explained(path):
         found = bolt.check(path)
     if not snapshot.original:

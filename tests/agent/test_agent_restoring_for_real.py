@@ -19,7 +19,7 @@ from eco.etcd.datadir import EtcdDirectory
 from eco.snapshots import Archive
 from eco.testing import MemoryStore
 from tests.etcd.servers import Server, founders, serving
-from tests.etcd.stored import Stored, rot
+from tests.etcd.stored import Stored, garble, rot
 from tests.support import wait_until
 
 if TYPE_CHECKING:
@@ -98,12 +98,12 @@ def lose_a_page(database: Path) -> None:
 
 
 def garble_a_record(database: Path) -> None:
-    """Every page is sound, and etcd dies of a record that is no `KeyValue`."""
-    database.write_bytes(database.read_bytes().replace(b"\x0a\x08late/010", b"\xff" * 10))
+    garble(database, b"late/010")
     bolt.check(database)
 
 
-@pytest.mark.parametrize(("harm", "lags"), [(lose_all, True), (lose_a_page, False), (garble_a_record, True)])
+@pytest.mark.parametrize("lags", [False, True])
+@pytest.mark.parametrize("harm", [lose_all, lose_a_page, garble_a_record])
 async def test_a_log_whose_database_is_garbage_is_kept_whole_by_a_snapshot(
     etcd_binaries: Binaries, addresses: Addresses, tmp_path: Path, harm: Callable[[Path], None], *, lags: bool
 ) -> None:
@@ -139,17 +139,16 @@ async def test_a_log_whose_database_is_garbage_is_kept_whole_by_a_snapshot(
     side = Side(2, "33333333", "k-g2-token", Origin.SURVIVOR, MEMBER, bump=False)
     data.stamp("test", replace(data.look(running=False).stamp, started=True, side=side))
     worker = Restoring(data, archive, EtcdTools(etcd_binaries, 1000), now, lambda: None)
-    job = Job(side, server.directory / "member", "a", server.at.peer_url)
+    job = Job(side, server.directory / "member", "a", server.at.peer_url, wary=harm is garble_a_record and not lags)
 
     for spares in ((), (snapshot,)):
         await worker.begin(dataclasses.replace(job, spares=spares))
         await wait_until(lambda: not worker.work.busy, 60, "it is made ready, or hopeless")
-        restored = data.look(running=False).restored
-        kept = restored is not None and not restored.dropped
-        assert (worker.work.failed, kept) == ("", spares != ()), worker.work
+        assert (worker.work.failed, worker.work.stage == "ready") == ("", spares != ()), worker.work
 
+    restored = data.look(running=False).restored
     assert restored is not None
-    assert restored.revision == revision
+    assert (restored.revision, restored.dropped) == (revision, "")
     data.close()
 
 

@@ -584,6 +584,9 @@ class Tools:
         reached = log.last_term, log.last_index, log.last_index
         return extract.Extracted(into / "db", how, *reached, self.dropped, because)
 
+    async def try_out(self, db: Path, into: Path, job: Job) -> None:
+        """Every database starts."""
+
     async def restore(self, db: Path, into: Path, job: Job, *, lossy: bool, progress: Progress) -> restore.Restored:
         self._site.effects.append("tools.restore")
         self.restored.append((job, lossy))

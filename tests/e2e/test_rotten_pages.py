@@ -9,10 +9,11 @@ import pytest
 from eco.core.model import DATABASE, MEMBER
 from tests.e2e.patience import eventually
 from tests.e2e.recovery import QUICK, destroy, others, power_off, snapshots
-from tests.etcd.stored import rot
+from tests.etcd.stored import garble, rot
 
 if TYPE_CHECKING:
     from collections.abc import Callable
+    from pathlib import Path
 
     from tests.e2e.harness import Fleet, Node
 
@@ -40,14 +41,17 @@ def missing_after_a_recovery(fleet: Fleet) -> list[str]:
     return [key for key in KEYS if etcd.get(key) is None]
 
 
-def test_a_survivors_log_outlives_a_page_of_its_database(new_fleet: Callable[..., Fleet]) -> None:
+@pytest.mark.parametrize("harm", [rot, garble])
+def test_a_survivors_log_outlives_a_page_of_its_database(
+    new_fleet: Callable[..., Fleet], harm: Callable[[Path, bytes], None]
+) -> None:
     fleet = new_fleet(extra=QUICK)
     survivor = fleet["a"]
     written(fleet, survivor)
     power_off(fleet.nodes.values())
 
     destroy(others(fleet, survivor))
-    rot(survivor.data / MEMBER / DATABASE, KEYS[50].encode())
+    harm(survivor.data / MEMBER / DATABASE, KEYS[50].encode())
 
     assert missing_after_a_recovery(fleet) == []
 
@@ -69,3 +73,17 @@ def test_no_snapshot_is_stored_of_a_database_that_has_lost_a_page(new_fleet: Cal
     assert "there is something else" in owner.log.read_text()
     destroy(fleet.nodes.values())
     assert missing_after_a_recovery(fleet) == []
+
+
+def test_a_snapshot_that_etcd_dies_of_is_founded_from_once(new_fleet: Callable[..., Fleet]) -> None:
+    """Sums and pages are right. The older snapshot is all that is left then."""
+    fleet = new_fleet("a", extra=QUICK)
+    node = fleet["a"]
+    written(fleet, node)
+    garble(node.data / MEMBER / DATABASE, KEYS[50].encode())
+    node.stop()
+    assert len(snapshots(fleet)) == 2
+    destroy([node])
+
+    assert missing_after_a_recovery(fleet) == KEYS
+    assert len(fleet.charters()) == 3

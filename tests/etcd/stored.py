@@ -99,3 +99,13 @@ def rot(database: Path, holding: bytes) -> None:
         for at in pages:
             raw.seek(at)
             raw.write(bytes(mmap.PAGESIZE))
+
+
+def garble(database: Path, key: bytes) -> None:
+    """Make of this key's record something that is no `KeyValue`. Every page stays sound, and no etcd starts on it."""
+    field = b"\x0a" + bytes([len(key)]) + key
+    with database.open("r+b") as raw:
+        content = raw.read()
+        assert field in content, f"{key!r} is not in the database yet"
+        raw.seek(0)
+        raw.write(content.replace(field, b"\xff" * len(field)))

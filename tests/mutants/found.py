@@ -508,11 +508,29 @@ FOUND = (
         "tests/agent/test_agent_restoring_for_real.py::test_a_log_whose_database_is_garbage_is_kept_whole_by_a_snapshot",
     ),
     mutant(
-        "found: entries are dropped before a snapshot is tried under them",
+        "found: a database that etcd has died of is taken as it lay",
         "eco/agent/restoring.py",
-        "if extracted.kept_index >= extracted.last_index:",
-        "if True:",
+        "if extracted.how is How.RAW or (",
+        "if (",
         "tests/agent/test_agent_restoring_for_real.py::test_a_log_whose_database_is_garbage_is_kept_whole_by_a_snapshot",
+    ),
+    mutant(
+        "found: what etcd has died of is founded from again and again",
+        "eco/agent/claiming.py",
+        "wary = Holding.DAMAGED in",
+        "wary = None in",
+        f"{RECOVERIES}a_database_that_has_killed_a_generation_is_tried_out_before_the_next",
+    ),
+    Mutant(
+        "found: a node founds in the place of its own disk, which is awaited",
+        (
+            Edit("eco/core/claims.py", " and v.name != view.o.me for v in still)", " for v in still)"),
+            Edit("eco/core/proof.py", " and v.name != view.o.me for v in free)", " for v in free)"),
+            Edit("eco/core/reseeding.py", "for v in voters if view.evidence(v) is Evidence.UNKNOWN}", "for v in ()}"),
+        ),
+        (
+            "tests/sim/test_scenarios.py::test_a_scenario_goes_as_it_is_written[a_volume_that_is_awaited_is_not_replaced]",
+        ),
     ),
     mutant(
         "found: a snapshot that has lost a page is not condemned",

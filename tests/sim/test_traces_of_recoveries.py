@@ -570,3 +570,24 @@ def test_who_had_set_its_data_aside_for_a_generation_that_died_does_not_wait_for
         await stage.until(healthy(joining.name), WELL, "recovered from what it had set aside")
 
     assert generations(told("abcde", story, snapshots_every=0, loses=True)) == [1, 2, 3]
+
+
+@pytest.mark.parametrize("names", ["a", "abc"])
+def test_a_database_that_has_killed_a_generation_is_tried_out_before_the_next(names: str) -> None:
+    """The survivor's log goes on from a snapshot then, and nothing is lost."""
+
+    async def story(stage: Stage) -> None:
+        await stage.for_seconds(100)
+        await leave_only(stage, "a")
+        survivor = stage.machines["a"]
+        survivor.lose_power()
+        assert survivor.volume.files is not None
+        survivor.volume.files.garbled = True
+
+        survivor.power_on()
+        await stage.for_seconds(LONG)
+
+        assert len(generations(stage)) <= 3
+        await stage.until(healthy("a"), WELL, "recovered")
+
+    told(names, story)
