@@ -98,7 +98,11 @@ class Report:
     def keep(self) -> None:
         """Write the file."""
         duels = {name: result.document() for name, result in list(self.results.items())}
-        self.file.write_text(json.dumps({"about": self.about, "duels": duels}, indent=1) + "\n")
+        try:
+            self.file.parent.mkdir(parents=True, exist_ok=True)
+            self.file.write_text(json.dumps({"about": self.about, "duels": duels}, indent=1) + "\n")
+        except OSError as fault:
+            sys.exit(f"{self.file} cannot be written: {fault.strerror}")
 
     def __str__(self) -> str:
         """For people: in the order of the plan's rows."""
@@ -121,8 +125,8 @@ def main() -> int:
         compileall.compile_dir(Path(__file__).parent.parent / package, quiet=1)
     signal.signal(signal.SIGTERM, lambda *_: sys.exit("told to stop"))  # in order: nothing is left to run
     file = asked.json or Path("dist", time.strftime("bench-%Y%m%d-%H%M%S.json"))
-    file.parent.mkdir(parents=True, exist_ok=True)
     report = Report(file, about(scale))
+    report.keep()
 
     def fight(ground: type[Ground]) -> None:
         if chosen := [kind for kind in GROUNDS[ground] if kind.name in asked.only and not kind.obstacle()]:

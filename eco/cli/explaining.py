@@ -51,8 +51,8 @@ def explain(  # noqa: PLR0913 -- each is an option
     shown.
 
     [bold]Exit codes[/bold]
-    0  shown; with JOURNAL: every decision that can be compared is the same
-    1  the journal cannot be read; with JOURNAL also: nothing can be compared
+    0  shown; with JOURNAL: every decision that has facts is the same
+    1  the journal cannot be read; with JOURNAL also: some cannot be compared
     3  with JOURNAL: something would be decided otherwise
 
     [bold]Examples[/bold]

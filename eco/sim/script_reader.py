@@ -48,7 +48,7 @@ RESERVED = frozenset((ALL, "and", "says", "healthy", "generation", "nothing", "s
 SPAN = Duration("s")
 HEAD = "--- what the agents saw, decided and why (written by eco rehearse --update)"
 FOOT = "--- end of the transcript"
-TRANSCRIPT = re.compile(rf"^{re.escape(HEAD)}\s*?\n(.*?)(?:^{FOOT}\s*?$\n?|\Z)", re.MULTILINE | re.DOTALL)
+TRANSCRIPT = re.compile(rf"^{re.escape(HEAD)}\s*?\n((?:(?!--- ).*\n)*){FOOT}\s*?$\n?", re.MULTILINE)
 """What stands between these two lines; all else in a file is the scenario."""
 RECOVERIES = ("safest", "available")
 OTHERS = ("begin healthy", "wait", "expect", "resize", "recover", "fault")
@@ -134,6 +134,9 @@ class _Reader:
         for number, line in enumerate(_story(text).splitlines(), 1):
             if line.startswith("#") and not self.title and not self.there:
                 self.title = line.strip("# ")
+            if line.rstrip() == HEAD:
+                self.problems.append(Problem(f"line {number}", line, f"this transcript has no end; close it: {FOOT}"))
+                break
             self._line(number, line)
             if self.problems and not self.names:
                 break  # without machines all else is wrong, too
@@ -262,7 +265,7 @@ class _Reader:
         names = self._names(words, ("says", *situations), strict=False)
         if words.has("says"):
             text = words.take('write what it says in quotes: a says "b and c"')
-            if len(names) != 1 or len(text) < len('""') or not text.startswith('"') or not text.endswith('"'):
+            if len(names) != 1 or len(text) <= len('""') or not text.startswith('"') or not text.endswith('"'):
                 raise _Trouble(text, 'one machine says one thing, in quotes: a says "b and c"')
             return Explains(names[0], text.strip('"'))
         if not names or words.peek() not in situations:
@@ -297,6 +300,8 @@ class _Reader:
         situations = [] if strict else get_close_matches(name.upper(), [each.value for each in Situation], 1, 0.7)
         if situations:
             return f"did you mean {situations[0]}?"
+        if name.isupper() and not strict:
+            return f"there is no such situation; there are {', '.join(each.value for each in Situation)}"
         return f"there is no such machine; there are {', '.join(present)}"
 
     def _new(self, name: str) -> str:

@@ -425,3 +425,27 @@ async def test_a_file_that_is_no_journal_is_said_to_be_none_in_one_line(eco: Eco
     assert result.exit_code == 1
     assert "is no journal" in result.stderr
     assert len(result.stderr.splitlines()) == 1
+
+
+async def test_what_may_be_otherwise_does_not_hide_behind_what_is_the_same(eco: Eco, tmp_path: Path) -> None:
+    told(tmp_path / "j", LOOK)
+    same = (tmp_path / "j").read_text()
+    edit(tmp_path / "j", lambda line: line["facts"]["disk"]["known"].update(temperature=40))
+    edit(tmp_path / "j", lambda line: line["tick"].update(situation="FROZEN"))
+    (tmp_path / "j").write_text(same + (tmp_path / "j").read_text())
+
+    result = await eco("explain", tmp_path / "j", "--differences")
+
+    assert result.exit_code == 1
+    assert "then: FROZEN" in result.stdout
+    assert "1 as then, 1 cannot be compared" in result.stdout
+
+
+async def test_the_decision_that_is_compared_is_shown_where_the_line_tells_of_another(eco: Eco, tmp_path: Path) -> None:
+    told(tmp_path / "j", LOOK)
+    situation = json.loads((tmp_path / "j").read_text())["situation"]
+    edit(tmp_path / "j", lambda line: line.update(situation="BEREFT"))
+
+    result = await eco("explain", tmp_path / "j")
+
+    assert f"then: {situation}" in result.stdout

@@ -6,7 +6,7 @@ from eco.core.model import Origin
 from eco.errors import ConfigError
 from eco.sim import chaos
 from eco.sim.script import Do, Expect, Generation, Healthy, Sentence, Settings, Vouch, of_plan
-from eco.sim.script_reader import read
+from eco.sim.script_reader import FOOT, HEAD, read
 from eco.sim.script_words import Verb
 
 PROSE = """
@@ -25,6 +25,7 @@ recover without b accepting loss
 
 --- what the agents saw, decided and why (written by eco rehearse --update)
 nonsense
+--- end of the transcript
 """
 
 
@@ -107,3 +108,15 @@ def test_a_scenario_begins_with_who_is_there(text: str) -> None:
     (told,) = problems(text)
 
     assert "machines a, b, c" in told[2]
+
+
+@pytest.mark.parametrize("behind", ["", f"{HEAD}\n{FOOT}\n"])
+def test_a_transcript_without_an_end_swallows_no_sentence(behind: str) -> None:
+    ((line, _, hint),) = problems(f"machines a\n{HEAD}\n0.0 a NEWBORN\nexpect generation 9\n{behind}")
+
+    assert line == "line 2"
+    assert FOOT in hint
+
+
+def test_an_expectation_that_anything_meets_is_a_mistake() -> None:
+    assert [line for line, _, _ in problems('machines a\nexpect a says ""')] == ["line 2"]

@@ -56,7 +56,7 @@ class Choosing(Struct, frozen=True):
 
 
 def replay(path: Path, choosing: Choosing, output: Output, *, facts: bool) -> None:
-    """Show what was decided and what this eco would decide; ends with 3 when that is otherwise somewhere."""
+    """Show what was decided and what this eco would decide; ends with 3 when that is otherwise, 1 when it may be."""
     journal = path / "eco" / "journal.jsonl" if path.is_dir() else path
     try:
         read = list(lines(journal))
@@ -83,8 +83,8 @@ def replay(path: Path, choosing: Choosing, output: Output, *, facts: bool) -> No
         raise typer.Exit(Exit.DIFFERENT)
     if not chosen:
         fail("there is no decision to compare")
-    if shown.counted[Verdict.UNCERTAIN] and not shown.counted[Verdict.SAME]:
-        fail("not one of these decisions can be compared")
+    if uncertain := shown.counted[Verdict.UNCERTAIN]:
+        fail(f"{uncertain} of these decisions may be otherwise today: the journal does not tell enough to compare them")
 
 
 @dataclass
@@ -110,7 +110,7 @@ class Shown:
         self.counted[again.verdict] += 1
         for gap in again.missing if again.seen is not None else ():
             self._gaps.setdefault(gap, []).append(again.line.place)
-        if self.choosing.differences and again.verdict is not Verdict.OTHERWISE:
+        if self.choosing.differences and again.verdict not in {Verdict.OTHERWISE, Verdict.UNCERTAIN}:
             return
         if self.out is None:
             self._documents.append(picture.document(again, facts=self.facts))

@@ -84,15 +84,15 @@ def _facts(before: Mapping[str, str], now: Mapping[str, str]) -> Iterator[Text]:
 
 
 def _today(again: Again) -> Iterator[Text]:
-    today, then = again.today, again.then
+    today, then, entry = again.today, again.then, again.line.entry
+    if today is not None and (then.situation, then.step) != (entry.situation, entry.step):
+        yield Text(f"then: {_choice(then)}")
     match again.verdict:
         case Verdict.SAME:
             yield Text("today: the same", style="green")
             if again.reworded and today is not None:
                 yield Text(f"today's words: {printable(today.because)}", style="dim")
         case Verdict.OTHERWISE | Verdict.UNCERTAIN if today is not None:
-            if (then.situation, then.step) != (again.line.entry.situation, again.line.entry.step):
-                yield Text(f"then: {_choice(then)}")
             sure = again.verdict is Verdict.OTHERWISE
             yield Text(f"today: {_choice(today)}", style="bold red" if sure else "yellow")
             yield from _more(again, then, today)
