@@ -66,15 +66,19 @@ test: setup ## every test, on real etcd of every minor version
 	$(PYTEST) -m "not e2e and not long and not kubernetes and not pods and not promtool and not terraform and not slow" -n auto --durations=40 || $(ONCE_MORE)
 	$(MAKE) sim e2e ARGS=
 
-.PHONY: e2e e2e-long e2e-slow
+.PHONY: e2e e2e-long e2e-alone e2e-slow
+WORKERS := 2
 e2e: TIER := e2e and not long and not slow
-e2e-long: TIER := long and not slow
+e2e-long: TIER := long and not alone and not slow
+e2e-alone: TIER := alone
+e2e-alone: WORKERS := 0
 e2e-slow: TIER := slow
 e2e: ## the end-to-end tests of `make test` alone (ARGS="-k pauses")
 e2e-long: ## the further ones, of which CI runs a part
+e2e-alone: ## those that measure a pause, one at a time
 e2e-slow: ## the fuller variants of all tests, for a night
-e2e e2e-long e2e-slow: etcd
-	$(PYTEST) -m "$(TIER)" -n 2 --dist loadfile --durations=40 $(ARGS) || $(ONCE_MORE)
+e2e e2e-long e2e-alone e2e-slow: etcd
+	$(PYTEST) -m "$(TIER)" -n $(WORKERS) --dist loadfile --durations=40 $(ARGS) || $(ONCE_MORE)
 
 .PHONY: chromium page pictures
 chromium: ## have a Chromium for the tests of the status page (Debian's)

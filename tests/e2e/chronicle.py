@@ -18,6 +18,7 @@ import random
 import signal
 import sys
 import time
+from contextlib import suppress
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, ClassVar, assert_never
 
@@ -37,7 +38,7 @@ from aetcd.rpc import (
 from tests.e2e.gateway import after
 from tests.e2e.ledger import Recording, VerdictError, VoidError
 from tests.e2e.load import Pool, precede, written
-from tests.e2e.patience import eventually
+from tests.e2e.patience import TooLateError, eventually
 from tests.history import linearizable, watches
 from tests.history.eras import Generation
 from tests.history.records import (
@@ -123,7 +124,12 @@ class Chronicle(Recording):
         return time.monotonic()
 
     def judge(self, founded: Sequence[Generation] = ()) -> History:
-        """End it, and judge all that was recorded, which is given. Raises `VerdictError`, `VoidError`."""
+        """End it once there is enough, and judge all that was recorded, which is given.
+
+        Raises `VerdictError`, `VoidError`.
+        """
+        with suppress(TooLateError):
+            eventually(lambda: len(self.answered(Kind, 0.0)) >= ENOUGH, 20, "there is enough to judge")
         self.stop()
         history = History(tuple(self.operations), tuple(self.streams))
         answered = [one for one in history.operations if one.outcome is Outcome.OK]

@@ -73,6 +73,7 @@ def all_run(fleet: Fleet, version: str) -> None:
     eventually(lambda: cluster_version(fleet["a"]) == f"{minor}.0", 20, f"the cluster knows that it is {minor}")
 
 
+@pytest.mark.alone
 def test_etcd_goes_up_two_minor_versions_and_one_back_under_load_row47(new_fleet: Callable[..., Fleet]) -> None:
     fleet = new_fleet(extra={"etcd": {"binary": binary(OLD)}}).born()
     ids, elections, since = fleet.ids(), fleet.elections(), fleet.ledger.flowing()
@@ -112,6 +113,7 @@ def test_a_cluster_in_which_nobody_writes_goes_up_two_minor_versions_and_so_does
     assert {name for name, member in fleet.ids().items() if ids[name] != member} == {newcomer.name}
 
 
+@pytest.mark.alone
 def test_etcd_is_upgraded_by_its_agents_in_turn_and_an_older_one_is_refused_without_harm_row47(
     new_fleet: Callable[..., Fleet],
 ) -> None:

@@ -186,6 +186,8 @@ def test_after_any_faults_nothing_is_lost_but_what_is_told(  # noqa: PLR0913 - f
 
         fleet.healthy(PEACE)
         fleet.ledger.flowing()
+        clients.know(*fleet.addresses)
+        clients.flowing()
         fleet.judge()
         clients.judge(generations(fleet.founded()))
 

@@ -272,13 +272,18 @@ async def test_a_disk_that_is_full_at_whatever_point_says_nothing_about_the_snap
             bolt.check(whole.member / "snap" / "db")
             return True
 
-    too_few, enough = 1, 1 << 16
-    while enough - too_few > 1:
-        half = (too_few + enough) // 2
-        too_few, enough = (too_few, half) if await fits(half) else (half, enough)
+    # More room may fail where less has not: etcd tries for a second log segment beside its other writes, and fills
+    # the disk for a moment (wal/file_pipeline.go). So the search goes on until the sizes just below have all failed.
+    fitting = [1 << 16]
+    while fitting:
+        too_few, enough = 1, min(fitting)
+        while enough - too_few > 1:
+            half = (too_few + enough) // 2
+            too_few, enough = (too_few, half) if await fits(half) else (half, enough)
+        fitting = [pages for pages in range(enough - 16, enough) if await fits(pages)]
 
     assert not any([await fits(pages) for pages in range(1, 24)])
-    assert {await fits(pages) for pages in (*range(enough - 16, enough), 2 * enough)} == {False, True}
+    assert await fits(3 * enough)
 
 
 def works_in(process: Path, directory: Path) -> bool:
