@@ -34,11 +34,13 @@ if TYPE_CHECKING:
 
 UNLISTED = "it answers, and the provider does not list it: bring it back into the group"
 OTHER_DATA = "whose disk holds the data of another: put the right one back"
+RELAPSES, RELAPSE = 4, 600.0
+"""So many generations within so many seconds are enough, where the founder's data is damaged again."""
 
 
 def obstacle_to_claim(view: View, memory: Memory, policy: Policy) -> str:
     """The sentence that says what keeps the next number from being claimed; "" when nothing does."""
-    return obstacle_to_source(view, memory, policy) or _too_soon(view, memory, policy)
+    return obstacle_to_source(view, memory, policy) or _too_soon(view, memory, policy) or _too_often(view, memory)
 
 
 def obstacle_to_source(view: View, memory: Memory, policy: Policy) -> str:
@@ -173,6 +175,19 @@ def _too_soon(view: View, memory: Memory, policy: Policy) -> str:
     if left > 0 and (replaced := passing(view)):
         return f"{watching}: the old pod of {listed(replaced)} may run on, if it was deleted by force"
     return ""
+
+
+def _too_often(view: View, memory: Memory) -> str:
+    """A bad disk ruins every generation that is founded on it, and each leaves a charter and a copy of the data."""
+    if view.charter is None or view.orders or len(memory.generations) < RELAPSES:
+        return ""
+    ruined = [v.name for v in view.charter.founders if view.evidence(v) is Evidence.DAMAGED]
+    left = RELAPSE - (view.o.now - memory.generations[-RELAPSES][1])
+    if not ruined or left <= 0:
+        return ""
+    again = f"{RELAPSES} generations were seen within {RELAPSE / 60:.0f} min, and the last founder's data is damaged"
+    way_out = f"the next one is founded in {left:.0f} s, or at once: eco recover --yes"
+    return f"{again}: see to the disk and the memory of {listed(ruined)}; {way_out}"
 
 
 def _word_alone(view: View) -> bool:

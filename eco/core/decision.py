@@ -78,6 +78,8 @@ class Memory(Struct, frozen=True):
     """When the registry could last be asked."""
     witnessed: bool = False
     """A quorum was seen to serve, and all has been watched since: no newer generation can have come and gone."""
+    generations: tuple[tuple[int, float], ...] = ()
+    """The last few that were the newest in the registry, and when each was first seen to be."""
     last_learners: tuple[str, ...] = ()
     """The names of the learners when a quorum was last seen to serve."""
     elsewhere: tuple[str, ...] = ()

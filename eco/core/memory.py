@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING
 from msgspec.structs import replace
 
 from eco.core import forgetting
+from eco.core.claims import RELAPSES
 from eco.core.model import Running
 from eco.core.news import aloof
 from eco.core.sight import Known
@@ -56,6 +57,7 @@ def remember(view: View, memory: Memory, policy: Policy) -> Memory:
         heard=_heard(view, memory),
         asked=asked,
         witnessed=(memory.witnessed or view.quorum_seen) and not _passed_by(view, asked),
+        generations=_generations(view, memory),
         last_learners=tuple(sorted(map(view.name_of, view.learners))) if view.quorum_seen else memory.last_learners,
         elsewhere=(view.elsewhere or memory.elsewhere) if view.charter is None else (),
         orders=_orders(view, memory),
@@ -102,6 +104,12 @@ def _passed_by(view: View, asked: float | None) -> bool:
     """Whether others may have gone on without me: the registry says so, or could not be asked for a while."""
     superseded = view.charter is not None and 0 < view.generation < view.charter.number
     return superseded or asked is None or view.o.now - asked > PAUSE
+
+
+def _generations(view: View, memory: Memory) -> tuple[tuple[int, float], ...]:
+    if view.charter is None or view.charter.number in dict(memory.generations):
+        return memory.generations
+    return (*memory.generations, (view.charter.number, view.o.now))[-RELAPSES:]
 
 
 def _orders(view: View, memory: Memory) -> dict[str, bool]:

@@ -579,4 +579,11 @@ FOUND = (
         "case Holding.EMPTY if False:",
         f"{MISTAKES}nobody_founds_around_paused_nodes_whose_data_is_being_moved",
     ),
+    mutant(
+        "found: a bad disk has generations founded without end",
+        "eco/core/claims.py",
+        "if not ruined or left <= 0:",
+        "if True:",
+        "tests/sim/test_traces_of_recoveries.py::test_a_founder_that_ruins_every_generation_founds_a_few_and_then_says_so",
+    ),
 )

@@ -7,7 +7,8 @@ from typing import TYPE_CHECKING
 import pytest
 from msgspec.structs import replace
 
-from eco.core.model import Order, Pledge, Presence
+from eco.core.claims import RELAPSE, RELAPSES
+from eco.core.model import Exit, Order, Pledge, Presence
 from eco.errors import Unavailable
 from eco.sim.stage import Stage, healthy
 from tests.sim.stories import (
@@ -589,5 +590,43 @@ def test_a_database_that_has_killed_a_generation_is_tried_out_before_the_next(na
 
         assert len(generations(stage)) <= 3
         await stage.until(healthy("a"), WELL, "recovered")
+
+    told(names, story)
+
+
+@pytest.mark.parametrize(("names", "life"), [("a", 0.2), ("abc", 0.2), ("abc", 20.0)])
+def test_a_founder_that_ruins_every_generation_founds_a_few_and_then_says_so(names: str, life: float) -> None:
+    """Its disk or its memory is bad, and no trial shows it. Once that is mended, a person need not wait."""
+
+    async def ruin(stage: Stage, founder: Machine) -> None:
+        await stage.until(lambda _: founder.process is not None and founder.process.up, WELL, "started", every=INSTANT)
+        await stage.for_seconds(life)
+        assert founder.volume.files is not None
+        founder.volume.files.unstartable = True
+        founder.kill_etcd(Exit.DAMAGED, "walpb: crc mismatch")
+
+    async def story(stage: Stage) -> None:
+        await leave_only(stage, "a")
+        founder = stage.machines["a"]
+        while len(generations(stage)) < RELAPSES:
+            await ruin(stage, founder)
+            await stage.until(founded(generations(stage)[-1] + 1), WELL, "founded again")
+        await ruin(stage, founder)
+
+        await stage.for_seconds(RELAPSE / 2)
+        assert len(generations(stage)) == RELAPSES
+        assert founder.agent is not None
+        assert founder.agent.loop.decision is not None
+        assert "see to the disk and the memory of a" in founder.agent.loop.decision.because
+        await stage.until(founded(RELAPSES + 1), RELAPSE / 2, "it goes on by itself")
+
+        while len(generations(stage)) < 2 * RELAPSES:
+            await ruin(stage, founder)
+            await stage.until(founded(generations(stage)[-1] + 1), RELAPSE / 2, "founded again")
+        await ruin(stage, founder)
+        await stage.for_seconds(60)
+        assert len(generations(stage)) == 2 * RELAPSES
+        await order(stage, 2 * RELAPSES + 1)
+        await stage.until(healthy("a"), 60, "recovered")
 
     told(names, story)

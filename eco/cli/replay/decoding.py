@@ -175,6 +175,7 @@ _MEMORY: dict[str, Read] = {
     "heard": _plain(dict[str, float]),
     "asked": _plain(float | None),
     "witnessed": _plain(bool),
+    "generations": _plain(tuple[tuple[int, float], ...]),
     "last_learners": _plain(tuple[str, ...]),
     "elsewhere": _plain(tuple[str, ...]),
     "orders": _plain(dict[str, bool]),
