@@ -9,8 +9,9 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
+from eco.core.claims import RELAPSES
 from tests.e2e.patience import eventually
-from tests.e2e.recovery import QUICK, check_loss, others, power_off, recovered, revive
+from tests.e2e.recovery import QUICK, check_loss, damage, others, power_off, recovered, revive
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -132,3 +133,26 @@ def test_an_order_ends_with_the_outage_that_it_was_given_for(new_fleet: Callable
     fleet.healthy(FOLLOWED)
     assert fleet.founded()[-1]["number"] == number
     fleet.settle()
+
+
+def test_a_founder_that_ruins_every_generation_waits_and_a_person_can_end_that(new_fleet: Callable[..., Fleet]) -> None:
+    fleet = new_fleet("a", extra=QUICK)
+    fleet.expect_panics("panic|fatal|goroutine")
+    fleet.start()
+    node = fleet["a"]
+
+    for number in range(1, RELAPSES + 1):
+        eventually(lambda: len(fleet.founded()) == number, WAITS, "it is founded", explain=fleet.picture)  # noqa: B023 - at once
+        fleet.healthy(WAITS)
+        node.etcd.put(f"of/{number}", "x")
+        database = node.data / "member" / "snap" / "db"
+        eventually(lambda: b"of/%d" % number in database.read_bytes(), 10, "it is in the database")  # noqa: B023 - at once
+        node.pause_etcd()
+        damage(node)
+        node.kill_etcd()
+
+    node.says("see to the disk and the memory of a", within=WAITS)
+    assert len(fleet.founded()) == RELAPSES
+    given = recover(node, "--yes")
+    assert given.stdout.endswith(f"Generation {RELAPSES + 1} serves.\n"), given.stdout + given.stderr
+    assert sorted(node.etcd.everything("of/")) == [f"of/{number}" for number in range(1, RELAPSES + 1)]
