@@ -42,6 +42,7 @@ FIRST_PAUSE, LONGEST_PAUSE = 2.0, 60.0
 """Seconds before what failed may be tried again."""
 SLACK = 128 << 20
 """Bytes that two fresh logs of etcd take."""
+FETCHED = "fetched.db"
 TRIAL = "trial"
 """The directory, in a side's, in which a database is tried out."""
 
@@ -263,8 +264,8 @@ class Restoring:
     async def _fetched(self, snapshot: Snapshot, place: Path) -> Path:
         with explained(place):
             place.mkdir(mode=0o700, exist_ok=True)  # noqa: ASYNC240 - one entry, beside what was just made
-        await self._archive.fetch(snapshot, place / "fetched.db", partial(self._tell, "download"))
-        return place / "fetched.db"
+        await self._archive.fetch(snapshot, place / FETCHED, partial(self._tell, "download"))
+        return place / FETCHED
 
     async def _extracted(self, job: Job, member: Path, place: Path) -> extract.Extracted:
         """What a data set amounts to. Where its database is garbage, its log goes on from a snapshot."""
@@ -273,11 +274,9 @@ class Restoring:
         except Corrupt as fault:
             garbage = fault
         for snapshot in job.spares:
-            spare = place / "spare.db"
             with suppress(Corrupt):
-                await self._archive.fetch(snapshot, spare, partial(self._tell, "download"))
-                return await self._sound(job, member, place, spare)
-            spare.unlink(missing_ok=True)
+                return await self._sound(job, member, place, await self._fetched(snapshot, place))
+            (place / FETCHED).unlink(missing_ok=True)
         raise garbage
 
     async def _sound(self, job: Job, member: Path, place: Path, spare: Path | None = None) -> extract.Extracted:

@@ -283,18 +283,28 @@ async def test_lines_that_are_no_decisions_are_told_with_their_number_and_hide_n
 ) -> None:
     told(tmp_path / "j", LOOK)
     whole = (tmp_path / "j").read_bytes()
-    (tmp_path / "j").write_bytes(b"nonsense\n" + whole + b'{"version":2}\n\n[1]\n' + whole + whole[:100])
+    (tmp_path / "j").write_bytes(b"nonsense\n" + whole + b'{"version":2}\n\n[1]\n' + 3 * whole + whole[:100])
 
     result = await eco("explain", tmp_path / "j")
 
     assert result.exit_code == 0
-    assert "2 decisions: 2 as then. Lines that are left out: 4." in result.stdout
+    assert "4 decisions: 4 as then. Lines that are left out: 4." in result.stdout
     assert [line.split(" is left out: ") for line in result.stderr.splitlines()] == [
         ["eco: j:1", "it is not JSON"],
         ["eco: j:3", "its format version is 2, and this eco reads 1"],
         ["eco: j:5", "it is no decision"],
-        ["eco: j:7", "it is not JSON (it has no end: it was torn while it was written)"],
+        ["eco: j:9", "it is not JSON (it has no end: it was torn while it was written)"],
     ]
+
+
+async def test_a_journal_that_is_mostly_garbage_does_not_pass(eco: Eco, tmp_path: Path) -> None:
+    told(tmp_path / "j", LOOK)
+    (tmp_path / "j").write_bytes((tmp_path / "j").read_bytes() + 2 * b"nonsense\n")
+
+    result = await eco("explain", tmp_path / "j")
+
+    assert result.exit_code == 1
+    assert "only 1 of 3 lines can be read" in result.stderr
 
 
 async def test_a_journal_without_a_decision_does_not_pass(eco: Eco, tmp_path: Path) -> None:

@@ -28,6 +28,22 @@ async def test_a_scenario_is_played_and_told(eco: Eco, tmp_path: Path) -> None:
     assert "a of a serve, generation 1 from nothing, nothing is lost" in told.stdout.splitlines()[-1]
 
 
+async def test_an_agent_that_crashes_is_shown_with_the_place_of_it(
+    eco: Eco, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    def buggy(*_: object) -> None:
+        raise KeyError("nobody")
+
+    monkeypatch.setattr("eco.agent.loop.tick", buggy)
+    (tmp_path / "s.txt").write_text(STORY)
+
+    told = await eco("rehearse", tmp_path / "s.txt")
+
+    assert told.exit_code == 1
+    assert "an agent crashed" in told.stderr
+    assert "in buggy" in told.stderr
+
+
 async def test_a_byte_order_mark_is_no_part_of_a_scenario(eco: Eco, tmp_path: Path) -> None:
     (tmp_path / "s.txt").write_text(STORY, encoding="utf-8-sig")
 

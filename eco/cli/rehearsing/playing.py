@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import logging
+import traceback
 from difflib import unified_diff
 from typing import TYPE_CHECKING
 
@@ -101,7 +102,8 @@ def _played(file: Path, text: str, seed: int | None) -> Play:
     try:
         played = rehearse(script, seed)
     except (Violation, Deadlock) as fault:
-        return Play(file, broken=str(fault))
+        crash = traceback.format_exception(fault.__cause__) if fault.__cause__ else ()
+        return Play(file, broken="".join((f"{fault}\n", *crash)).rstrip())
     before = recorded(text) if seed is None else ()
     return Play(file, played=played, lines=transcript(script, played), before=before)
 

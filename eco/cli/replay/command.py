@@ -81,10 +81,19 @@ def replay(path: Path, choosing: Choosing, output: Output, *, facts: bool) -> No
     shown.end()
     if shown.counted[Verdict.OTHERWISE]:
         raise typer.Exit(Exit.DIFFERENT)
-    if not chosen:
-        fail("there is no decision to compare")
-    if uncertain := shown.counted[Verdict.UNCERTAIN]:
-        fail(f"{uncertain} of these decisions may be otherwise today: the journal does not tell enough to compare them")
+    if doubt := _doubt(shown.counted, len(entries), len(read)):
+        fail(doubt)
+
+
+def _doubt(counted: Counter[Verdict], readable: int, written: int) -> str:
+    """Why it proves too little that nothing differs, of so many lines; "" when it is enough."""
+    if not counted.total():
+        return "there is no decision to compare"
+    if 2 * readable < written:
+        return f"only {readable} of {written} lines can be read: what the others have decided is not known"
+    if uncertain := counted[Verdict.UNCERTAIN]:
+        return f"{uncertain} of these decisions may be otherwise today: the journal tells too little to compare them"
+    return ""
 
 
 @dataclass
