@@ -118,8 +118,8 @@ class Job:
 
     `name` and `peer_url` are its member's. Each look finds the rest anew, which makes no other job of it: `beyond` is
     the highest revision that clients may have seen, `spares` are snapshots that a data set's log may go on from,
-    should its own database be garbage. `wary`: etcd has died of somebody's data, which may have been made of this
-    very source; so nothing is made ready that etcd was not seen to start on, though that takes time.
+    should its own database be garbage, None while they are not known. `wary`: etcd has died of somebody's data, which
+    may have been made of this very source; so nothing is made ready that etcd was not seen to start on.
     """
 
     side: Side
@@ -127,7 +127,7 @@ class Job:
     name: str
     peer_url: str
     beyond: int = field(default=0, compare=False)
-    spares: tuple[Snapshot, ...] = field(default=(), compare=False)
+    spares: tuple[Snapshot, ...] | None = field(default=(), compare=False)
     wary: bool = field(default=False, compare=False)
 
 
@@ -273,6 +273,8 @@ class Restoring:
             return await self._sound(job, member, place)
         except Corrupt as fault:
             garbage = fault
+        if job.spares is None:
+            raise Unavailable(f"{garbage}; the snapshots that its log could go on from are not known yet")
         for snapshot in job.spares:
             with suppress(Corrupt):
                 return await self._sound(job, member, place, await self._fetched(snapshot, place))

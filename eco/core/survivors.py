@@ -276,10 +276,13 @@ def _last(source: DataSet | Snapshot, *, terms: bool = True) -> tuple[int, int, 
     return generation, term if terms else 0, index
 
 
-def preceding(view: View, log: DataSet) -> tuple[Snapshot, ...]:
-    """The last few snapshots of a log's own generation that it goes on from, the best first."""
+def preceding(view: View, log: DataSet) -> tuple[Snapshot, ...] | None:
+    """The last few snapshots of a log's own generation that it may go on from, the best first; None while the
+    snapshots are not known."""
     archive = archive_of(view)
-    ours = [s for s in archive.snapshots if s.generation == log.generation] if archive else []
+    if archive is None:
+        return None
+    ours = [s for s in archive.snapshots if s.generation == log.generation]
     return tuple(reversed([s for s in ours if not beyond(s, log)][-SPARES:]))
 
 

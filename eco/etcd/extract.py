@@ -17,7 +17,8 @@ that is too new, too old or cannot be run raise `Unavailable`: entries are not d
 damaged log is cut where the damage begins.
 
 Where the member's own database is garbage, its log can go on from another one of the same cluster, a snapshot's
-say (`spare`): all is kept then, or nothing is extracted.
+say (`spare`): all is kept then, or nothing is extracted. An empty one is garbage, too, once the log has a snapshot
+mark: the keys that a generation was restored with are in no log.
 """
 
 from __future__ import annotations
@@ -112,6 +113,8 @@ async def extract(  # noqa: PLR0913 - what to read, where to, with what, and who
     await in_thread("clearing", Durable(on_effect).clear, "extract", into)
     progress("read", 0.0)
     base = await in_thread("reading the database", _base, member / "snap", spare)
+    if spare is not None:
+        await in_thread("reading the log", _check_history, member, *base)
     extracted = await _Work(member, *base, into, binaries, progress, on_effect, election_ms).best()
     if spare is not None and extracted.how not in {How.WHOLE, How.APPLIED}:
         raise Corrupt(f"the log does not go on from {spare.name}: {extracted.because}")
@@ -146,6 +149,8 @@ class _Work(Struct, frozen=True):
         base, held = self.base, self.database.consistent_index
         log, end, since = await in_thread("reading the log", _log, self.member, held)
         self.progress("read", 1.0)
+        if log.snapshot_index and not held:
+            raise Corrupt(f"{base} is empty, and what came up to entry {log.snapshot_index} may have been in it alone")
         if held >= log.last_index or end is None:
             return _told(base, How.RAW if log.damage else How.APPLIED, log, held)
         faults: dict[str, None] = {}
@@ -166,7 +171,7 @@ class _Work(Struct, frozen=True):
             files = await in_thread("listing files", self._files, home, since, end)
             await copy(files, lambda share: self.progress("copy", share))
             self.on_effect("extract.commit")
-            await in_thread("writing the log", _prepare, home / "member", log, end, index, self.binaries)
+            await in_thread("writing the log", self._prepare, home / "member", log, end, index)
             self.on_effect("extract.apply")
             await self.replayed(home, database, index, election_ms)
             reached = (await in_thread("reading the database", _read, database)).consistent_index
@@ -200,6 +205,18 @@ class _Work(Struct, frozen=True):
             snapshots = marks.snapshots(self.member, self.database.consistent_index)
         own = [(path, home / "member" / path.parent.name / path.name) for path in (*log, *snapshots.values())]
         return [*own, (self.base, home / MEMBER / DATABASE)]
+
+    def _prepare(self, copied: Path, log: wal.Log, end: wal.End, index: int) -> None:
+        """Make a copied log committed up to `index`, nobody's, and such that this etcd can go on in it."""
+        directory = copied / "wal"
+        end = wal.End(directory / end.segment.name, end.offset, end.crc)
+        with explained(directory):
+            if log.snapshot_index > self.database.consistent_index:
+                end = marks.rewind(copied, end, self.database, self.member)
+            tail.commit(log, end, index)
+            if self.binaries.version >= marks.DIES_OF_V2:
+                marks.leave_v2_behind(copied)
+            tail.disguise(directory)
 
     async def kept(self, database: Path) -> Path:
         """Keep this database alone."""
@@ -286,14 +303,15 @@ def _base(directory: Path, spare: Path | None) -> tuple[Path, Database]:
     return max(found, key=lambda one: one[1].consistent_index)
 
 
-def _prepare(member: Path, log: wal.Log, end: wal.End, index: int, binaries: Binaries) -> None:
-    """Make a copied log committed up to `index`, nobody's, and such that this etcd can read it."""
-    directory = member / "wal"
-    with explained(directory):
-        tail.commit(log, wal.End(directory / end.segment.name, end.offset, end.crc), index)
-        if binaries.version >= marks.DIES_OF_V2:
-            marks.leave_v2_behind(member)
-        tail.disguise(directory)
+def _check_history(member: Path, spare: Path, told: Database) -> None:
+    """See that the log has the database's last entry, and so all before it as they were applied there (Raft 5.3).
+
+    A leader's last snapshot may end in entries that nobody has followed. etcd 3.4 tells no term. Raises `Corrupt`.
+    """
+    with explained(member):
+        term = wal.term_at(member / "wal", told.consistent_index) if (member / "wal").is_dir() else 0
+    if not term or told.term not in {0, term}:
+        raise Corrupt(f"the log does not go on from {spare.name}: it lacks entry {told.term}/{told.consistent_index}")
 
 
 def _written_by(database: Database, log: Path) -> int | None:

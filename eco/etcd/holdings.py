@@ -16,7 +16,7 @@ from msgspec import Struct, field
 from msgspec.structs import replace
 
 from eco.core.model import DATABASE, Data
-from eco.errors import Corrupt
+from eco.errors import Corrupt, Unavailable
 from eco.etcd import bolt, wal
 from eco.etcd.asides import reaching, version
 from eco.etcd.durable import explained
@@ -76,6 +76,7 @@ class Holdings:
             found = replace(self._found, log=replace(self._found.log, damage=""))
             return (Data.PRESENT if self.is_there() else Data.ABSENT), found
         with explained(directory):
+            self._check_links()
             segments = wal.segments(directory) if directory.is_dir() else ()
             if not segments and not self._has_lived():
                 self.forget()
@@ -94,6 +95,13 @@ class Holdings:
         except OSError:  # it is being made, or a file of it was just renamed
             return 0
 
+    def _check_links(self) -> None:
+        """What lies on another disk, which is not there, is not known to be lost. Raises `Unavailable`."""
+        for path in (self._path, self._path / "wal", self._database.parent, self._database):
+            if path.is_symlink() and not path.exists():
+                lacks = f"{path} is a link to {path.readlink()}, which is not there"
+                raise Unavailable(f"{lacks}: mount that disk; or remove the link, if it is lost")
+
     def _has_lived(self) -> bool:
         """Tell whether anything was ever applied to etcd's database.
 
@@ -106,12 +114,16 @@ class Holdings:
         return self._database.stat().st_size > _YOUNGEST_DATABASE or b"consistent_index" in self._database.read_bytes()
 
     def _judged(self, state: object, log: wal.Log) -> Findings:
-        """Hold the log against the database. One that cannot be read is etcd's to judge."""
+        """Hold the log against the database. One that cannot be read is etcd's to judge; but it would take none for an
+        empty one."""
         try:
-            read = bolt.read(self._database)
+            there = self._database.exists() and self._database.stat().st_size > 0
+            read = bolt.read(self._database) if there else bolt.Database(revision=1)
         except (OSError, Corrupt) as fault:
             _logger.debug("%s is not read: %s", self._database, fault)
             return Findings(state, log)
+        if not read.consistent_index and not log.damage:
+            log = replace(log, damage=self._bereft())
         beyond = read.consistent_index > (end := max(log.last_index, log.snapshot_index))
         if beyond and log.member_id and read.members and log.member_id not in {member.id for member in read.members}:
             foreign = f"the database has applied {read.consistent_index} and does not know this member: it is another's"
@@ -122,6 +134,14 @@ class Holdings:
         voters = read.voters or tuple(member.id for member in read.members if not member.is_learner)
         peer_urls = {m.id: m.peer_urls for m in read.members if m.id in voters and m.peer_urls}
         return Findings(state, reaching(log, read), peer_urls, max(log.commit, read.consistent_index))
+
+    def _bereft(self) -> str:
+        """What is wrong with an empty database: etcd would serve without what came before the log's last snapshot mark,
+        unless a leader's database waits to be put in its place."""
+        index = wal.read(self._path / "wal").snapshot_index
+        if not index or self._database.with_name(f"{index:016x}.snap.db").exists():
+            return ""
+        return f"the database is missing or empty, and what came up to entry {index} may have been in it alone"
 
 
 def is_locked(database: Path) -> bool:

@@ -21,7 +21,7 @@ from eco.errors import Corrupt
 from eco.etcd import bolt, wal
 from eco.etcd.durable import explained, flush
 from eco.etcd.holdings import is_locked
-from eco.etcd.tail import fields, framed
+from eco.etcd.tail import fields, framed, nested
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -38,13 +38,15 @@ _NUMBER = rb"[\x80-\xff]*[\x00-\x7f]"
 _V2 = re.compile(rb"\x08\x00\x10%b\x18%b\x22%b\x08%b\x12" % ((_NUMBER,) * 4), re.DOTALL)
 """raftpb.Entry {1: normal, 2: term, 3: index, 4: etcdserverpb.Request {1: id, 2: method …}}. A request of today has
 its id elsewhere, and nothing in its second field."""
+_SEALED = re.compile(rb"\x08%b\x12%b" % (_NUMBER, _NUMBER), re.DOTALL)
+"""What stands before raftpb.Snapshot in its file: snappb.Snapshot {1: crc, 2: data}."""
 
 _logger = logging.getLogger(__name__)
 
 
 def snapshots(member: Path, most: int) -> dict[int, Path]:
     """etcd's snapshots of the members up to the entry `most`, by index: with a later one it awaits a later database."""
-    names = ((path, _SNAPSHOT.fullmatch(path.name)) for path in sorted((member / "snap").iterdir()))
+    names = ((path, _SNAPSHOT.fullmatch(path.name)) for path in sorted((member / "snap").glob("*.snap")))
     found = {int(match[0][17:33], 16): path for path, match in names if match}
     return {index: path for index, path in found.items() if index <= most}
 
@@ -72,10 +74,35 @@ def leave_v2_behind(member: Path, before: str = "") -> None:
         known = min(log.commit, held.consistent_index)
         if end is None or log.torn or log.damage or not log.snapshot_index < index <= known:
             return
-        mark = fields(index, term)
-        with end.segment.open("r+b") as file:
-            file.seek(end.offset)
-            file.write(framed(_MARK, extend(end.crc, mark), mark) + _END)
-            file.flush()
-            flush(file.fileno())
+        _mark(end, term, index)
     _logger.info("etcd goes on behind entry %d of its log, the last that 3.7 cannot read", index)
+
+
+def rewind(copy: Path, end: wal.End, held: bolt.Database, original: Path) -> wal.End:
+    """Have etcd go on in a member's `copy` from an older database than its newest snapshot; gives the log's new end.
+
+    Before 3.7 it needs the file of a snapshot, too, unless the log goes back to its first entry. Where all are too new,
+    the oldest of the `original` is given that database's index: it tells of members alone, which a restore makes anew.
+    Raises `OSError`.
+    """
+    index = held.consistent_index
+    term = wal.term_at(copy / "wal", index)
+    later = [path.read_bytes() for path in sorted((original / "snap").glob("*.snap"))[:1]]
+    if later and (head := _SEALED.match(later[0])) and not snapshots(copy, index) and not wal.term_at(copy / "wal", 1):
+        # raftpb.Snapshot {2: metadata {2: index, 3: term}}: of a field that comes twice, the last counts.
+        data = later[0][head.end() :] + nested(2, fields(0, index, term).removeprefix(fields(0)))
+        (copy / "snap" / f"{term:016x}-{index:016x}.snap").write_bytes(fields(extend(0, data)) + nested(2, data))
+    return _mark(end, term, index)
+
+
+def _mark(end: wal.End, term: int, index: int) -> wal.End:
+    """Append a snapshot mark, on the disk when it returns; gives the new end."""
+    mark = fields(index, term)
+    crc = extend(end.crc, mark)
+    record = framed(_MARK, crc, mark)
+    with end.segment.open("r+b") as file:
+        file.seek(end.offset)
+        file.write(record + _END)
+        file.flush()
+        flush(file.fileno())
+    return wal.End(end.segment, end.offset + len(record), crc)

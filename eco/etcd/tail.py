@@ -70,9 +70,14 @@ def fields(*numbers: int) -> bytes:
     return b"".join(bytes([field << 3]) + _varint(number) for field, number in enumerate(numbers, 1))
 
 
+def nested(field: int, message: bytes) -> bytes:
+    """A field that holds bytes, or another message."""
+    return bytes([field << 3 | 2]) + _varint(len(message)) + message
+
+
 def framed(kind: int, crc: int, data: bytes) -> bytes:
     """A walpb.Record {1: type, 2: crc, 3: data} with its length before it, padded to eight bytes (encoder.go)."""
-    record = bytes([0x08, kind, 0x10]) + _varint(crc) + b"\x1a" + _varint(len(data)) + data
+    record = bytes([0x08, kind, 0x10]) + _varint(crc) + nested(3, data)
     padding = -len(record) % 8
     length = len(record) | ((0x80 | padding) << 56 if padding else 0)
     return _LENGTH.pack(length) + record + bytes(padding)

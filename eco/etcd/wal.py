@@ -191,6 +191,20 @@ def find(directory: Path, entry: re.Pattern[bytes], *, since: int = 0) -> tuple[
     return found[-1]
 
 
+def term_at(directory: Path, index: int) -> int:
+    """The term of this entry, or of a snapshot mark that stands for it; 0 where there is neither. Raises `OSError`."""
+    found = 0
+    for path in segments(directory, since=index):
+        with path.open("rb") as file, suppress(_Broken):
+            for frame in _frames(file):
+                kind, _, data = _unpacked(*frame)
+                if kind == _ENTRY and (entry := _numbers(data, 3))[2] <= index:
+                    found = entry[1] if entry[2] == index else 0
+                elif kind == _SNAPSHOT and (mark := _numbers(data, 2))[0] == index:
+                    found = mark[1]
+    return found
+
+
 class _Broken(Exception):
     """Reading cannot go on. `torn`: a cut write would look like this, if it was the last one."""
 

@@ -1,7 +1,8 @@
-"""One old page of a database is lost, which etcd only notices when it reads it."""
+"""One old page of a database is lost, which etcd only notices when it reads it; or all of it, which it may never."""
 
 from __future__ import annotations
 
+import shutil
 from typing import TYPE_CHECKING
 
 import pytest
@@ -87,3 +88,22 @@ def test_a_snapshot_that_etcd_dies_of_is_founded_from_once(new_fleet: Callable[.
 
     assert missing_after_a_recovery(fleet) == KEYS
     assert len(fleet.charters()) == 3
+
+
+def test_a_founder_without_its_database_does_not_serve_without_what_it_was_restored_with(
+    new_fleet: Callable[..., Fleet],
+) -> None:
+    fleet = new_fleet("a", extra=QUICK)
+    node = fleet["a"]
+    written(fleet, node)
+    node.stop()
+    destroy([node])
+    assert missing_after_a_recovery(fleet) == []
+    eventually(lambda: list(fleet.store.rglob("snapshots/00000002/*z-a.json")), 30, "a snapshot of generation 2")
+    node.etcd.put("late", "x")
+    power_off([node])
+
+    shutil.rmtree((node.data / MEMBER / DATABASE).parent)
+
+    assert missing_after_a_recovery(fleet) == []
+    assert node.etcd.get("late") is not None

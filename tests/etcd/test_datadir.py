@@ -16,6 +16,7 @@ from eco.errors import Corrupt, Unavailable
 from eco.etcd.client import EtcdClient
 from eco.etcd.datadir import EtcdDirectory
 from tests.etcd.servers import Server, founders, serving
+from tests.small_disks import needs_mount, small_disk
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
@@ -522,3 +523,18 @@ def test_a_log_that_was_never_made_is_told_from_one_that_was_deleted(
     assert data.look(running=False).stillborn is stillborn
     data.stamp("remember.stamp", replace(MINE, etcd="3.6.14"))
     assert not data.look(running=False).stillborn
+
+
+@pytest.mark.parametrize("linked", ["member", "member/wal", "member/snap"])
+def test_what_is_linked_to_a_disk_that_is_not_there_is_not_lost(data: EtcdDirectory, linked: str) -> None:
+    (data.path / linked).parent.mkdir(exist_ok=True)
+    (data.path / linked).symlink_to(data.path.parent / "ssd" / linked)
+
+    with pytest.raises(Unavailable, match="mount that disk"):
+        data.look(running=False)
+
+
+@needs_mount
+def test_a_disk_for_the_member_alone_is_refused(tmp_path: Path) -> None:
+    with small_disk(tmp_path / "member", "1m"), pytest.raises(Unavailable, match="have it hold all of"):
+        EtcdDirectory(tmp_path).open()

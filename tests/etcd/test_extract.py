@@ -5,15 +5,18 @@ import shutil
 import subprocess
 import sys
 from collections import Counter
+from contextlib import suppress
 from typing import TYPE_CHECKING
 
 import pytest
 from google_crc32c import extend
 from msgspec.structs import replace
 
+from eco.core.model import Data
 from eco.errors import Corrupt, Unavailable
-from eco.etcd import bolt, install, leash, pids, replay, tail, wal
+from eco.etcd import bolt, install, leash, marks, pids, replay, tail, wal
 from eco.etcd.extract import Extracted, How, _base, _told, _Work, extract
+from eco.etcd.holdings import Holdings
 from eco.etcd.leashed import leashed
 from tests.etcd import bench
 from tests.etcd.servers import Server, serving, until
@@ -189,7 +192,7 @@ async def test_when_etcds_newest_snapshot_is_broken_an_older_one_and_the_whole_l
 
 @pytest.mark.parametrize("flags", [(), ("--snapshot-count=10",)])
 async def test_a_log_whose_database_is_garbage_goes_on_from_another_one(each: Bench, flags: tuple[str, ...]) -> None:
-    """Also where etcd has made a snapshot of its members since; but 3.7 takes no database that is older than that."""
+    """Also where etcd has made a snapshot of its members since."""
     servers = each.cluster(3, *flags)
     async with serving(servers, each.client):
         await each.stored.put(servers[0], "early")
@@ -204,14 +207,80 @@ async def test_a_log_whose_database_is_garbage_goes_on_from_another_one(each: Be
         with pytest.raises(Corrupt):
             await each.extract(member)
 
-        if flags and each.binaries.version.minor >= 7:
-            with pytest.raises(Corrupt, match="does not go on from db"):
-                await each.extract(member, spare=spare)
-            return
         extracted = await each.extract(member, spare=spare)
 
         assert set(await each.holds(extracted.db)) == {"early", *(f"late/{number}" for number in range(30))}
     assert (extracted.how, extracted.dropped) == (How.WHOLE, None)
+
+
+async def test_a_log_goes_on_from_a_database_that_is_older_than_all_snapshots_that_etcd_has_kept(each: Bench) -> None:
+    """As on a member that has run for long: the beginning of its log is purged, too."""
+    (server,) = each.cluster(1, "--snapshot-count=10")
+    member, spare = server.directory / "member", each.home / "spare.db"
+    async with serving([server], each.client):
+        for _ in range(70):
+            await each.stored.call(server, "KV.Put", "PutRequest", key=b"large", value=bytes(1 << 20))
+        server.kill()
+        shutil.copy(member / "snap" / "db", spare)
+        server.start()
+        await server.served(each.client)
+        await each.stored.put(server, *(f"late/{number}" for number in range(30)))
+        server.kill()
+    wal.segments(server.wal)[0].unlink()
+    for path in marks.snapshots(member, bolt.read(spare).consistent_index).values():
+        path.unlink()
+
+    extracted = await each.extract(member, spare=spare)
+
+    assert set(await each.holds(extracted.db)) == {"large", *(f"late/{number}" for number in range(30))}
+
+
+async def test_a_log_does_not_go_on_from_entries_that_nobody_has_followed(each: Bench) -> None:
+    """A leader that stops alone stores them. Those that took their indices would be skipped."""
+    servers, spare = each.cluster(), each.home / "spare.db"
+    async with serving(servers, each.client):
+        leader = await each.undecided(servers)
+        shutil.copy((await each.extract(leader.directory / "member")).db, spare)
+        others = [server for server in servers if server is not leader]
+        for server in others:
+            server.start()
+        await others[0].served(each.client)
+        await each.stored.put(others[0], *(f"late/{number}" for number in range(10)))
+        others[0].kill()
+
+        with pytest.raises(Corrupt, match="it lacks entry"):
+            await each.extract(others[0].directory / "member", spare=spare)
+
+
+@pytest.mark.parametrize("lost", ["emptied", "made anew", "deleted", "deleted with its directory"])
+async def test_what_a_member_was_restored_with_is_not_left_out_when_its_database_is_lost(
+    each: Bench, lost: str
+) -> None:
+    """Its log begins with the first entry, and etcd would apply it to an empty one."""
+    spare = each.home / "spare.db"
+    server = await each.revived((await each.extract(await killed(each, 1))).db)
+    member = server.directory / "member"
+    database = member / "snap" / "db"
+    try:
+        await each.stored.put(server, "early")
+        server.kill()
+        shutil.copy((await each.extract(member)).db, spare)
+        server.start()
+        await server.served(each.client)
+        await each.stored.put(server, "late")
+    finally:
+        server.kill()
+    shutil.rmtree(database.parent) if "directory" in lost else database.unlink()
+    if lost == "emptied":
+        database.touch()
+    elif lost == "made anew":
+        with suppress(Corrupt):
+            await replay.replay(server.directory, 1, binaries=each.binaries, election_ms=1000, progress=lambda _: None)
+
+    assert Holdings(member).look(running=False, whole=False)[0] is Data.DAMAGED
+    with pytest.raises(Corrupt):
+        await each.extract(member)
+    assert set(await each.holds((await each.extract(member, spare=spare)).db)) == {"key/0", "early", "late"}
 
 
 async def test_a_log_that_does_not_go_back_to_another_database_gives_nothing(bench: Bench) -> None:

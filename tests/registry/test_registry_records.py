@@ -321,3 +321,11 @@ async def test_without_a_charter_our_snapshots_tell_the_last_generation_and_no_o
         store.objects[f"prod/snapshots/{name}"] = b"{}"
 
     assert (await registry(store).look()).lived == 2
+
+
+async def test_data_without_a_manifest_tells_of_an_earlier_cluster_where_no_charter_does() -> None:
+    for records, told in (((), True), ((OWNER, FOUNDED), False)):
+        store = holding(*records)
+        store.objects["prod/snapshots/00000001/00000000000000ff-x.db.zst"] = b"packed"
+
+        assert (await registry(store).look()).snapshots is told

@@ -630,3 +630,20 @@ def test_a_founder_that_ruins_every_generation_founds_a_few_and_then_says_so(nam
         await stage.until(healthy("a"), 60, "recovered")
 
     told(names, story)
+
+
+def test_a_log_is_not_given_up_while_the_snapshots_that_it_could_go_on_from_are_being_listed() -> None:
+    """Of two voters one proves that nothing is lost, so that the claim does not await the list."""
+
+    async def story(stage: Stage) -> None:
+        await stage.for_seconds(100)
+        survivor, other = stage.machines.values()
+        assert survivor.volume.files is not None
+        survivor.volume.files.rotten = survivor.volume.files.baseless = True
+        stage.store.listing = 20
+        wipe(other)
+
+        await stage.until(founded(2), WELL, "recovered")
+        await stage.until(healthy("ab"), WELL, "well")
+
+    told("ab", story)

@@ -70,7 +70,8 @@ def _outlook(seen: Prospect) -> Iterator[str]:
     if seen.obstacle:
         yield f"In the way: {seen.obstacle}."
     elif seen.breach or not seen.generation:
-        yield f"Nothing is in the way: the agents go on by themselves{', once they are started' * mute}."
+        once = "are started" if mute else "have waited for as long as they say"
+        yield f"Nothing is in the way: the agents go on by themselves, once they {once}."
     if mute and seen.obstacle:
         yield "No agent answers. Start those that can be: they tell what their disks hold, and may need nobody's word."
     for remedy in seen.remedies:
