@@ -221,7 +221,7 @@ async def test_a_log_goes_on_from_a_database_that_is_older_than_all_snapshots_th
         for _ in range(70):
             await each.stored.call(server, "KV.Put", "PutRequest", key=b"large", value=bytes(1 << 20))
         server.kill()
-        shutil.copy(member / "snap" / "db", spare)
+        shutil.copy((await each.extract(member)).db, spare)
         server.start()
         await server.served(each.client)
         await each.stored.put(server, *(f"late/{number}" for number in range(30)))
