@@ -268,18 +268,21 @@ class Restoring:
         return place / FETCHED
 
     async def _extracted(self, job: Job, member: Path, place: Path) -> extract.Extracted:
-        """What a data set amounts to. Where its database is garbage, its log goes on from a snapshot."""
-        try:
-            return await self._sound(job, member, place)
-        except Corrupt as fault:
-            garbage = fault
+        """What a data set amounts to. Where its database is garbage, or too old, its log goes on from a snapshot."""
+        from eco.etcd.extract import How  # noqa: PLC0415 - as the tools
+
+        if job.spares != ():
+            with suppress(Corrupt):
+                own = await self._sound(job, member, place)
+                if own.how is not How.RAW or own.kept_index >= own.last_index:
+                    return own
         if job.spares is None:
-            raise Unavailable(f"{garbage}; the snapshots that its log could go on from are not known yet")
+            raise Unavailable("its log does not go on from its database, and the snapshots are not known yet")
         for snapshot in job.spares:
             with suppress(Corrupt):
                 return await self._sound(job, member, place, await self._fetched(snapshot, place))
             (place / FETCHED).unlink(missing_ok=True)
-        raise garbage
+        return await self._sound(job, member, place)
 
     async def _sound(self, job: Job, member: Path, place: Path, spare: Path | None = None) -> extract.Extracted:
         """Extract, and look at every page: etcd would end over a lost one after the founding. A database that is taken

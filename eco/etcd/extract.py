@@ -17,8 +17,8 @@ that is too new, too old or cannot be run raise `Unavailable`: entries are not d
 damaged log is cut where the damage begins.
 
 Where the member's own database is garbage, its log can go on from another one of the same cluster, a snapshot's
-say (`spare`): all is kept then, or nothing is extracted. An empty one is garbage, too, once the log has a snapshot
-mark: the keys that a generation was restored with are in no log.
+say (`spare`): all is kept then, or nothing is extracted. An empty one, or another's, is garbage, too, once the log has
+a snapshot mark: the keys that a generation was restored with are in no log.
 """
 
 from __future__ import annotations
@@ -149,8 +149,8 @@ class _Work(Struct, frozen=True):
         base, held = self.base, self.database.consistent_index
         log, end, since = await in_thread("reading the log", _log, self.member, held)
         self.progress("read", 1.0)
-        if log.snapshot_index and not held:
-            raise Corrupt(f"{base} is empty, and what came up to entry {log.snapshot_index} may have been in it alone")
+        if log.snapshot_index and await in_thread("reading the database", self._is_useless, log):
+            raise Corrupt(f"{base} is empty or another's, and the log may lack what came up to {log.snapshot_index}")
         if held >= log.last_index or end is None:
             return _told(base, How.RAW if log.damage else How.APPLIED, log, held)
         faults: dict[str, None] = {}
@@ -162,6 +162,12 @@ class _Work(Struct, frozen=True):
                 await _control(fault, self.database, self.member, self.into, self.binaries)
         await in_thread("clearing", self.durable.clear, "extract.raw", self.into)
         return _told(base, How.RAW, log, held, faults)
+
+    def _is_useless(self, log: wal.Log) -> bool:
+        """Whether the database is empty, or not the member's that it lies with. A spare may be of before it joined."""
+        with explained(self.base):
+            foreign = self.base.is_relative_to(self.member) and bolt.is_foreign(self.base, self.database, log.member_id)
+        return foreign or not self.database.consistent_index
 
     async def applied(self, log: wal.Log, end: wal.End, index: int, since: int) -> Path:
         """Apply the log up to `index` to a copy, and give its database. Raises `Corrupt` when etcd dies of it."""
@@ -212,7 +218,7 @@ class _Work(Struct, frozen=True):
         end = wal.End(directory / end.segment.name, end.offset, end.crc)
         with explained(directory):
             if log.snapshot_index > self.database.consistent_index:
-                end = marks.rewind(copied, end, self.database, self.member)
+                end = marks.rewind(copied, end, self.database)
             tail.commit(log, end, index)
             if self.binaries.version >= marks.DIES_OF_V2:
                 marks.leave_v2_behind(copied)

@@ -34,6 +34,7 @@ if TYPE_CHECKING:
 T = TypeVar("T")
 
 KEY, META, CLUSTER, MEMBERS, ALARM = b"key", b"meta", b"cluster", b"members", b"alarm"
+REMOVED = b"members_removed"
 INDEX, TERM, CONFIGURATION = b"consistent_index", b"term", b"confState"
 FINISHED, SCHEDULED, VERSION = b"finishedCompactRev", b"scheduledCompactRev", b"clusterVersion"
 REVISION_SIZES = (17, 18)

@@ -15,7 +15,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, BinaryIO, TypeAlias
 
 from eco.etcd import bolt
-from eco.etcd.facts import CLUSTER, KEY, MEMBERS, META
+from eco.etcd.facts import CLUSTER, KEY, MEMBERS, META, REMOVED
 from eco.etcd.pages import (
     BRANCH,
     BRANCH_ELEMENT,
@@ -40,7 +40,7 @@ Item: TypeAlias = tuple[bytes, bytes]
 Element: TypeAlias = tuple[bytes, bytes, int]
 """Key, value and flags in a leaf; key, nothing and the child's page in a branch."""
 
-_KEPT, _EMPTIED = (META, CLUSTER), (MEMBERS, b"members_removed")
+_KEPT, _EMPTIED = (META, CLUSTER), (MEMBERS, REMOVED)
 _UNSPLIT = 4
 """Elements that stay in one page whatever their size, so that every page has two (bbolt node.go, splitTwo)."""
 

@@ -119,10 +119,11 @@ class Holdings:
         try:
             there = self._database.exists() and self._database.stat().st_size > 0
             read = bolt.read(self._database) if there else bolt.Database(revision=1)
+            useless = not read.consistent_index or bolt.is_foreign(self._database, read, log.member_id)
         except (OSError, Corrupt) as fault:
             _logger.debug("%s is not read: %s", self._database, fault)
             return Findings(state, log)
-        if not read.consistent_index and not log.damage:
+        if useless and not log.damage:
             log = replace(log, damage=self._bereft())
         beyond = read.consistent_index > (end := max(log.last_index, log.snapshot_index))
         if beyond and log.member_id and read.members and log.member_id not in {member.id for member in read.members}:
@@ -136,12 +137,12 @@ class Holdings:
         return Findings(state, reaching(log, read), peer_urls, max(log.commit, read.consistent_index))
 
     def _bereft(self) -> str:
-        """What is wrong with an empty database: etcd would serve without what came before the log's last snapshot mark,
-        unless a leader's database waits to be put in its place."""
+        """What is wrong with an empty database, or another's: etcd would serve without what came before the log's last
+        snapshot mark, unless a leader's database waits to be put in its place."""
         index = wal.read(self._path / "wal").snapshot_index
         if not index or self._database.with_name(f"{index:016x}.snap.db").exists():
             return ""
-        return f"the database is missing or empty, and what came up to entry {index} may have been in it alone"
+        return f"the database is missing, empty or another's, and the log may lack what came up to entry {index}"
 
 
 def is_locked(database: Path) -> bool:

@@ -9,6 +9,7 @@ still starts on such a log.
 
 from __future__ import annotations
 
+import json
 import logging
 import re
 from typing import TYPE_CHECKING
@@ -21,7 +22,7 @@ from eco.errors import Corrupt
 from eco.etcd import bolt, wal
 from eco.etcd.durable import explained, flush
 from eco.etcd.holdings import is_locked
-from eco.etcd.tail import fields, framed, nested
+from eco.etcd.tail import fields, framed, nested, numeric
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -38,8 +39,6 @@ _NUMBER = rb"[\x80-\xff]*[\x00-\x7f]"
 _V2 = re.compile(rb"\x08\x00\x10%b\x18%b\x22%b\x08%b\x12" % ((_NUMBER,) * 4), re.DOTALL)
 """raftpb.Entry {1: normal, 2: term, 3: index, 4: etcdserverpb.Request {1: id, 2: method …}}. A request of today has
 its id elsewhere, and nothing in its second field."""
-_SEALED = re.compile(rb"\x08%b\x12%b" % (_NUMBER, _NUMBER), re.DOTALL)
-"""What stands before raftpb.Snapshot in its file: snappb.Snapshot {1: crc, 2: data}."""
 
 _logger = logging.getLogger(__name__)
 
@@ -78,21 +77,36 @@ def leave_v2_behind(member: Path, before: str = "") -> None:
     _logger.info("etcd goes on behind entry %d of its log, the last that 3.7 cannot read", index)
 
 
-def rewind(copy: Path, end: wal.End, held: bolt.Database, original: Path) -> wal.End:
+def rewind(copy: Path, end: wal.End, held: bolt.Database) -> wal.End:
     """Have etcd go on in a member's `copy` from an older database than its newest snapshot; gives the log's new end.
 
-    Before 3.7 it needs the file of a snapshot, too, unless the log goes back to its first entry. Where all are too new,
-    the oldest of the `original` is given that database's index: it tells of members alone, which a restore makes anew.
-    Raises `OSError`.
+    Before 3.7 it needs the file of a snapshot, too, with that database's members: 3.6 dies of a change of members that
+    the file has seen already. Raises `Corrupt` where the log does not go on from there, and `OSError`.
     """
     index = held.consistent_index
-    term = wal.term_at(copy / "wal", index)
-    later = [path.read_bytes() for path in sorted((original / "snap").glob("*.snap"))[:1]]
-    if later and (head := _SEALED.match(later[0])) and not snapshots(copy, index) and not wal.term_at(copy / "wal", 1):
-        # raftpb.Snapshot {2: metadata {2: index, 3: term}}: of a field that comes twice, the last counts.
-        data = later[0][head.end() :] + nested(2, fields(0, index, term).removeprefix(fields(0)))
-        (copy / "snap" / f"{term:016x}-{index:016x}.snap").write_bytes(fields(extend(0, data)) + nested(2, data))
+    if not (term := wal.term_at(copy / "wal", index)):
+        raise Corrupt(f"the log does not go on from entry {index}")
+    # snappb.Snapshot {1: crc, 2: data} holds
+    # raftpb.Snapshot {1: data, 2: metadata {1: ConfState {1: voters, 2: learners}, 2: index, 3: term}}
+    state = b"".join(numeric(2 if member.is_learner else 1, int(member.id, 16)) for member in held.members)
+    data = nested(1, _store(held)) + nested(2, nested(1, state) + numeric(2, index) + numeric(3, term))
+    (copy / "snap" / f"{term:016x}-{index:016x}.snap").write_bytes(fields(extend(0, data)) + nested(2, data))
     return _mark(end, term, index)
+
+
+def _store(held: bolt.Database) -> bytes:
+    """The members as etcd's first store has them (server/etcdserver/api/membership/storev2.go)."""
+
+    def node(path: str, content: object) -> object:
+        if not isinstance(content, dict):
+            return {"Path": path, "Value": content}
+        return {"Path": path or "/", "Children": {name: node(f"{path}/{name}", it) for name, it in content.items()}}
+
+    members = {
+        m.id: {"raftAttributes": json.dumps({"peerURLs": m.peer_urls, "isLearner": m.is_learner})} for m in held.members
+    }
+    version = {"version": held.cluster_version} if held.cluster_version else {}
+    return json.dumps({"Root": node("", {"0": {"members": members, **version}, "1": {}})}).encode()
 
 
 def _mark(end: wal.End, term: int, index: int) -> wal.End:

@@ -67,7 +67,12 @@ def disguise(directory: Path) -> None:
 
 def fields(*numbers: int) -> bytes:
     """A message of numbers, all of them written as etcd does: raftpb.HardState {1: term, 2: vote, 3: commit}, say."""
-    return b"".join(bytes([field << 3]) + _varint(number) for field, number in enumerate(numbers, 1))
+    return b"".join(numeric(field, number) for field, number in enumerate(numbers, 1))
+
+
+def numeric(field: int, number: int) -> bytes:
+    """A field that holds a number."""
+    return bytes([field << 3]) + _varint(number)
 
 
 def nested(field: int, message: bytes) -> bytes:

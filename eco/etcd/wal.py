@@ -192,17 +192,35 @@ def find(directory: Path, entry: re.Pattern[bytes], *, since: int = 0) -> tuple[
 
 
 def term_at(directory: Path, index: int) -> int:
-    """The term of this entry, or of a snapshot mark that stands for it; 0 where there is neither. Raises `OSError`."""
+    """The term of this entry, or of a snapshot mark that stands for it, if the log goes on from there; else 0.
+
+    It does not where a leader's snapshot has replaced what follows: those entries still lie there, and may never have
+    been committed. Raises `OSError`.
+    """
     found = 0
-    for path in segments(directory, since=index):
+    spans: dict[int, range] = {}  # the indices of each term's entries
+    for kind, data in _records(directory, index):
+        if kind == _ENTRY:
+            _, term, at = _numbers(data, 3)
+            spans[term] = range(min(at, spans[term].start) if term in spans else at, at + 1)
+            if at <= index:
+                found = term if at == index else 0
+        elif kind == _SNAPSHOT:
+            at, term = _numbers(data, 2)
+            if at == index:
+                found = term
+            elif at > index and at not in spans.get(term, ()):
+                found = 0
+    return found
+
+
+def _records(directory: Path, since: int) -> Iterator[tuple[int, bytes]]:
+    """Type and data of the records from the segment on that holds this entry; of a broken one, what comes before."""
+    for path in segments(directory, since=since):
         with path.open("rb") as file, suppress(_Broken):
             for frame in _frames(file):
                 kind, _, data = _unpacked(*frame)
-                if kind == _ENTRY and (entry := _numbers(data, 3))[2] <= index:
-                    found = entry[1] if entry[2] == index else 0
-                elif kind == _SNAPSHOT and (mark := _numbers(data, 2))[0] == index:
-                    found = mark[1]
-    return found
+                yield kind, data
 
 
 class _Broken(Exception):

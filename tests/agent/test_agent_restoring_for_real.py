@@ -5,7 +5,7 @@ from __future__ import annotations
 import dataclasses
 import subprocess
 from contextlib import aclosing
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 import pytest
 from msgspec.structs import replace
@@ -13,7 +13,7 @@ from msgspec.structs import replace
 from eco.agent.restoring import EtcdTools, Job, Restoring
 from eco.clock import now
 from eco.core.model import MEMBER, Data, Origin, Side, Stamp
-from eco.etcd import bolt
+from eco.etcd import bolt, wal
 from eco.etcd.client import EtcdClient
 from eco.etcd.datadir import EtcdDirectory
 from eco.snapshots import Archive
@@ -29,6 +29,15 @@ if TYPE_CHECKING:
     from eco.core.model import Work
     from eco.etcd.install import Binaries
     from tests.support import Addresses
+
+ABOUT: dict[str, Any] = {
+    "generation": 1,
+    "cluster_id": "c1",
+    "registry_id": "r",
+    "by": "a",
+    "etcd_version": "",
+    "members": (),
+}
 
 
 @pytest.mark.parametrize("bump", [False, True])
@@ -112,15 +121,7 @@ async def test_a_log_whose_database_is_garbage_is_kept_whole_by_a_snapshot(
     async with serving([server], client):
         await stored.put(server, "early")
         async with aclosing(client.snapshot(server.urls)) as stream:
-            about = {
-                "generation": 1,
-                "cluster_id": "c1",
-                "registry_id": "r",
-                "by": "a",
-                "etcd_version": "",
-                "members": (),
-            }
-            snapshot = await archive.save(stream, **about, progress=lambda _: None)  # type: ignore[arg-type]
+            snapshot = await archive.save(stream, **ABOUT, progress=lambda _: None)
         await stored.put(server, *(f"late/{number:03}" for number in range(200)))
         database = server.directory / "member" / "snap" / "db"
         await wait_until(lambda: b"late/199" in database.read_bytes(), 10, "they are in the database")
@@ -150,6 +151,38 @@ async def test_a_log_whose_database_is_garbage_is_kept_whole_by_a_snapshot(
     assert restored is not None
     assert (restored.revision, restored.dropped) == (revision, "")
     data.close()
+
+
+async def test_a_log_whose_database_is_too_old_for_it_goes_on_from_a_snapshot(
+    etcd_binaries: Binaries, addresses: Addresses, tmp_path: Path
+) -> None:
+    (server,), client, stored = founders(etcd_binaries.etcd, addresses.several(1), tmp_path), EtcdClient(), Stored()
+    archive, database = Archive(MemoryStore(), "k"), server.directory / "member" / "snap" / "db"
+    async with serving([server], client):
+        await stored.put(server, "early")
+        await wait_until(lambda: b"early" in database.read_bytes(), 10, "it is in the database")
+        old = b"".join([chunk async for chunk in client.snapshot(server.urls)])[:-32]
+        for _ in range(70):
+            await stored.call(server, "KV.Put", "PutRequest", key=b"large", value=bytes(1 << 20))
+        async with aclosing(client.snapshot(server.urls)) as stream:
+            snapshot = await archive.save(stream, **ABOUT, progress=lambda _: None)
+        await stored.put(server, "late")
+        revision = (await client.status(server.urls)).revision
+    await stored.close()
+    database.write_bytes(old)
+    wal.segments(server.wal)[0].unlink()
+    data = EtcdDirectory(server.directory, "a")
+    side = Side(2, "33333333", "k-g2-token", Origin.SURVIVOR, MEMBER, bump=False)
+    data.stamp("test", replace(data.look(running=False).stamp, started=True, side=side))
+    worker = Restoring(data, archive, EtcdTools(etcd_binaries, 1000), now, lambda: None)
+
+    await worker.begin(Job(side, server.directory / "member", "a", server.at.peer_url, spares=(snapshot,)))
+    await wait_until(lambda: not worker.work.busy, 60, "it is made ready")
+
+    restored = data.look(running=False).restored
+    data.close()
+    assert restored is not None
+    assert (restored.revision, restored.dropped) == (revision, "")
 
 
 def over(worker: Restoring, stages: set[str]) -> bool:

@@ -6,6 +6,7 @@ import subprocess
 import sys
 from collections import Counter
 from contextlib import suppress
+from functools import partial
 from typing import TYPE_CHECKING
 
 import pytest
@@ -14,7 +15,7 @@ from msgspec.structs import replace
 
 from eco.core.model import Data
 from eco.errors import Corrupt, Unavailable
-from eco.etcd import bolt, install, leash, marks, pids, replay, tail, wal
+from eco.etcd import bolt, install, leash, pids, replay, tail, wal
 from eco.etcd.extract import Extracted, How, _base, _told, _Work, extract
 from eco.etcd.holdings import Holdings
 from eco.etcd.leashed import leashed
@@ -67,6 +68,20 @@ class Bench(bench.Bench):
             server.kill()
             shutil.rmtree(server.directory)
 
+    async def gone_on(self, member: Path, spare: Path) -> dict[str, Pair]:
+        """All keys of a log that has to go on from this database."""
+        try:
+            return await self.holds((await self.extract(member, spare=spare)).db)
+        except Corrupt as fault:
+            pytest.fail(f"the log is given up: {fault}")
+
+    async def saved(self, server: Server) -> Path:
+        """A snapshot of a running etcd, with all that it has acknowledged."""
+        await wait_until(lambda: is_applied(server), SECONDS, "its database holds its log")
+        spare = self.home / "spare.db"
+        spare.write_bytes(b"".join([chunk async for chunk in self.client.snapshot(server.urls)])[:-32])
+        return spare
+
     async def undecided(self, servers: tuple[Server, ...]) -> Server:
         """Have the leader log the keys of `TAIL`, whose fate nobody knows, and kill everybody; gives the leader."""
         leader, *others = await leader_first(servers, self.client)
@@ -78,6 +93,20 @@ class Bench(bench.Bench):
         leader.kill()
         assert not any(await told)
         return leader
+
+
+def is_applied(server: Server) -> bool:
+    """Whether its database has come to the end of its log; one that is read while it is written has not."""
+    with suppress(Corrupt):
+        held = bolt.read(server.directory / "member" / "snap" / "db")
+        return held.revision > 1 and held.consistent_index == wal.read(server.wal, whole=False).last_index
+    return False
+
+
+def forgetful(bench: Bench) -> tuple[Server, ...]:
+    """Three whose leader soon has nothing but a snapshot for who is behind."""
+    experimental = "experimental-" if bench.binaries.version.minor < 6 else ""
+    return bench.cluster(3, "--snapshot-count=10", f"--{experimental}snapshot-catchup-entries=2")
 
 
 def logged(server: Server) -> bool:
@@ -196,13 +225,12 @@ async def test_a_log_whose_database_is_garbage_goes_on_from_another_one(each: Be
     servers = each.cluster(3, *flags)
     async with serving(servers, each.client):
         await each.stored.put(servers[0], "early")
-        *others, behind = await leader_first(servers, each.client)
-        behind.kill()
-        spare = behind.directory / "member" / "snap" / "db"
-        await each.stored.put(others[0], *(f"late/{number}" for number in range(30)))
-        for server in others:
+        leader, *_, follower = await leader_first(servers, each.client)
+        spare = await each.saved(follower)
+        await each.stored.put(leader, *(f"late/{number}" for number in range(30)))
+        for server in servers:
             server.kill()
-        member = others[0].directory / "member"
+        member = leader.directory / "member"
         (member / "snap" / "db").write_bytes(bytes(8192))
         with pytest.raises(Corrupt):
             await each.extract(member)
@@ -214,25 +242,52 @@ async def test_a_log_whose_database_is_garbage_goes_on_from_another_one(each: Be
 
 
 async def test_a_log_goes_on_from_a_database_that_is_older_than_all_snapshots_that_etcd_has_kept(each: Bench) -> None:
-    """As on a member that has run for long: the beginning of its log is purged, too."""
+    """As on a member that has run for long: the beginning of its log is purged, and members have come and gone."""
     (server,) = each.cluster(1, "--snapshot-count=10")
-    member, spare = server.directory / "member", each.home / "spare.db"
+    member = server.directory / "member"
     async with serving([server], each.client):
         for _ in range(70):
             await each.stored.call(server, "KV.Put", "PutRequest", key=b"large", value=bytes(1 << 20))
-        server.kill()
-        shutil.copy((await each.extract(member)).db, spare)
-        server.start()
-        await server.served(each.client)
+        add = partial(each.stored.call, server, "Cluster.MemberAdd", "MemberAddRequest", isLearner=True)
+        gone = await add(peerURLs=[each.addresses.fresh().peer_url])
+        await each.stored.put(server, "early")
+        spare = await each.saved(server)
+        await each.stored.call(server, "Cluster.MemberRemove", "MemberRemoveRequest", ID=gone.member.ID)
+        await add(peerURLs=[each.addresses.fresh().peer_url])
         await each.stored.put(server, *(f"late/{number}" for number in range(30)))
+        truth = await each.stored.everything(server)
         server.kill()
     wal.segments(server.wal)[0].unlink()
-    for path in marks.snapshots(member, bolt.read(spare).consistent_index).values():
-        path.unlink()
 
-    extracted = await each.extract(member, spare=spare)
+    assert await each.gone_on(member, spare) == truth
 
-    assert set(await each.holds(extracted.db)) == {"large", *(f"late/{number}" for number in range(30))}
+
+async def test_a_log_that_a_leaders_snapshot_has_cut_goes_on_from_behind_it_alone(each: Bench) -> None:
+    """What it has replaced still lies there, without a gap, and was never committed."""
+    servers = forgetful(each)
+    async with serving(servers, each.client):
+        deposed, *others = await leader_first(servers, each.client)
+        await each.stored.put(deposed, "early")
+        before = (await each.saved(deposed)).rename(each.home / "before.db")
+        for server in others:
+            server.kill()
+        await asyncio.gather(*(each.stored.is_acknowledged(deposed, f"never/{number}", 1) for number in range(80)))
+        deposed.kill()
+        for server in others:
+            server.start()
+        await others[0].served(each.client)
+        await each.stored.put(others[0], *(f"key/{number}" for number in range(40)))
+        deposed.start()
+        await deposed.served(each.client)
+        await each.stored.put(deposed, "later")
+        behind = await each.saved(deposed)
+        await each.stored.put(deposed, *(f"late/{number}" for number in range(30)))
+        truth = await each.stored.everything(deposed)
+    member = deposed.directory / "member"
+
+    with pytest.raises(Corrupt, match="it lacks entry"):
+        await each.extract(member, spare=before)
+    assert await each.gone_on(member, behind) == truth
 
 
 async def test_a_log_does_not_go_on_from_entries_that_nobody_has_followed(each: Bench) -> None:
@@ -252,13 +307,14 @@ async def test_a_log_does_not_go_on_from_entries_that_nobody_has_followed(each: 
             await each.extract(others[0].directory / "member", spare=spare)
 
 
-@pytest.mark.parametrize("lost", ["emptied", "made anew", "deleted", "deleted with its directory"])
+@pytest.mark.parametrize("lost", ["emptied", "made anew", "of before", "deleted", "deleted with its directory"])
 async def test_what_a_member_was_restored_with_is_not_left_out_when_its_database_is_lost(
     each: Bench, lost: str
 ) -> None:
     """Its log begins with the first entry, and etcd would apply it to an empty one."""
     spare = each.home / "spare.db"
-    server = await each.revived((await each.extract(await killed(each, 1))).db)
+    before = shutil.copy((await each.extract(await killed(each, 1))).db, each.home / "before.db")
+    server = await each.revived(each.home / "before.db")
     member = server.directory / "member"
     database = member / "snap" / "db"
     try:
@@ -273,6 +329,8 @@ async def test_what_a_member_was_restored_with_is_not_left_out_when_its_database
     shutil.rmtree(database.parent) if "directory" in lost else database.unlink()
     if lost == "emptied":
         database.touch()
+    elif lost == "of before":
+        shutil.copy(before, database)
     elif lost == "made anew":
         with suppress(Corrupt):
             await replay.replay(server.directory, 1, binaries=each.binaries, election_ms=1000, progress=lambda _: None)
@@ -280,7 +338,7 @@ async def test_what_a_member_was_restored_with_is_not_left_out_when_its_database
     assert Holdings(member).look(running=False, whole=False)[0] is Data.DAMAGED
     with pytest.raises(Corrupt):
         await each.extract(member)
-    assert set(await each.holds((await each.extract(member, spare=spare)).db)) == {"key/0", "early", "late"}
+    assert set(await each.gone_on(member, spare)) == {"key/0", "early", "late"}
 
 
 async def test_a_log_that_does_not_go_back_to_another_database_gives_nothing(bench: Bench) -> None:
