@@ -144,6 +144,10 @@ class _Work(Struct, frozen=True):
     def durable(self) -> Durable:
         return Durable(self.on_effect)
 
+    @property
+    def is_spare(self) -> bool:
+        return not self.base.is_relative_to(self.member)
+
     async def best(self) -> Extracted:
         """The best way that can be gone from the database on."""
         base, held = self.base, self.database.consistent_index
@@ -166,7 +170,7 @@ class _Work(Struct, frozen=True):
     def _is_useless(self, log: wal.Log) -> bool:
         """Whether the database is empty, or not the member's that it lies with. A spare may be of before it joined."""
         with explained(self.base):
-            foreign = self.base.is_relative_to(self.member) and bolt.is_foreign(self.base, self.database, log.member_id)
+            foreign = not self.is_spare and bolt.is_foreign(self.base, self.database, log.member_id)
         return foreign or not self.database.consistent_index
 
     async def applied(self, log: wal.Log, end: wal.End, index: int, since: int) -> Path:
@@ -217,7 +221,7 @@ class _Work(Struct, frozen=True):
         directory = copied / "wal"
         end = wal.End(directory / end.segment.name, end.offset, end.crc)
         with explained(directory):
-            if log.snapshot_index > self.database.consistent_index:
+            if self.is_spare or log.snapshot_index > self.database.consistent_index:
                 end = marks.rewind(copied, end, self.database)
             tail.commit(log, end, index)
             if self.binaries.version >= marks.DIES_OF_V2:

@@ -78,7 +78,7 @@ def leave_v2_behind(member: Path, before: str = "") -> None:
 
 
 def rewind(copy: Path, end: wal.End, held: bolt.Database) -> wal.End:
-    """Have etcd go on in a member's `copy` from an older database than its newest snapshot; gives the log's new end.
+    """Have etcd go on in a member's `copy` from this database, whatever snapshots it has made; gives the log's new end.
 
     Before 3.7 it needs the file of a snapshot, too, with that database's members: 3.6 dies of a change of members that
     the file has seen already. Raises `Corrupt` where the log does not go on from there, and `OSError`.

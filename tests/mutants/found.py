@@ -610,7 +610,7 @@ FOUND = (
     mutant(
         "found: a log is given up for being newer than the spare",
         "eco/etcd/extract.py",
-        "if log.snapshot_index > self.database.consistent_index:",
+        "if self.is_spare or log.snapshot_index > self.database.consistent_index:",
         "if False:",
         "tests/etcd/test_extract.py::test_a_log_goes_on_from_a_database_that_is_older_than_all_snapshots_that_etcd_has_kept",
     ),
