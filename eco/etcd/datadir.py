@@ -93,7 +93,7 @@ class EtcdDirectory:
         with explained(self.path):
             self.path.mkdir(mode=0o700, parents=True, exist_ok=True)
             _warn_of_strangers(self.path)
-            if self._member.is_mount():
+            if os.path.ismount(self._member):
                 why = "were it late, it would pass for wiped, and it cannot be set aside"
                 raise Unavailable(f"a disk is mounted at {self._member}; {why}: have it hold all of {self.path}")
         self._durable.make("open", self._eco)
