@@ -16,6 +16,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from eco.agent import signing
+from eco.agent.campaign import campaign
 from eco.agent.care import Care
 from eco.agent.credentials import Credentials, Wish, left_behind
 from eco.agent.restoring import EtcdTools, Restoring
@@ -130,6 +131,7 @@ def _world(
         now=now,
         wall=wall,
         heed=speaking.seen,
+        campaign=lambda i, disk: campaign(binaries, settings(config, i, credentials, speaking.members), disk),
         credentials=credentials,
         care=Care(partial(rewrite, binaries, data.path), now, wake),
     )

@@ -384,6 +384,8 @@ class Backups:
             size = database.stat().st_size  # noqa: ASYNC240 - nothing else is left to do
         except OSError as fault:
             raise Unavailable(f"the database cannot be read: {fault.strerror}") from fault
+        if not left.consistent_index:  # as one of a newer generation it would outrank all that there is
+            return "etcd has applied nothing: the leader's database had not come yet"
         if newest is not None and reaches(newest, left.term, left.consistent_index):
             return f"nothing has changed since {newest.key}"
         log.info("Taking the final snapshot.", extra={"event": "snapshot.begins"})

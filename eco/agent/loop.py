@@ -10,6 +10,7 @@ from __future__ import annotations
 
 import asyncio
 import logging
+from contextlib import suppress
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
@@ -23,7 +24,7 @@ from eco.agent.look import DEADLINE, HASTE, Looker
 from eco.core.decision import Decision, Memory
 from eco.core.model import Data, Intent, Observation, Running
 from eco.core.sight import Known
-from eco.core.steps import Adopt, Found, Hold, Start, Stop
+from eco.core.steps import Adopt, Found, Hold, Start, Stop, Swap
 from eco.core.stopping import dismissed
 from eco.core.tick import tick
 from eco.core.view import view_of
@@ -88,6 +89,8 @@ class Loop:
         self.dismissed = False
         """The group is to be empty: I stop for good, and my instance is to end."""
         self._woken = asyncio.Event()
+        self._started: asyncio.Queue[Observation] = asyncio.Queue()
+        """The looks on which etcd was started."""
         self._alarmed = False
         self._seen: Observation | None = None
         self._asked_to_stop = False
@@ -140,7 +143,8 @@ class Loop:
 
     async def _live(self, tasks: asyncio.TaskGroup) -> None:
         watch = watch_provider(self.world, self.looker, self._regrouped)
-        beside = [tasks.create_task(work) for work in (watch, self.pulse.run(), self._hurry(), self.herald.run())]
+        chores = (watch, self.pulse.run(), self._hurry(), self.herald.run(), self._campaign())
+        beside = [tasks.create_task(work) for work in chores]
         try:
             while not await self._turn(tasks):
                 await self._pause()
@@ -157,6 +161,13 @@ class Loop:
         """Asked twice to stop: etcd is stopped now, whatever look or step is under way; a stop, too."""
         await self._hurried.wait()
         await self.world.child.stop(HURRY)
+
+    async def _campaign(self) -> None:
+        while True:
+            o = await self._started.get()
+            if self.world.campaign and o.instance and isinstance(o.disk, Known):
+                with suppress(Unavailable, Corrupt):  # it stands by itself, a moment later
+                    await self.world.campaign(o.instance, o.disk.value)
 
     def _regrouped(self) -> None:
         self.noted(self.looker.known)
@@ -283,6 +294,9 @@ class Loop:
             self.herald.tell(kind, f"{decision.step.because}: {result}")
             self._failures = 0
             self.has_news()  # somebody may await just this, and looks seldom by now
+            self._alarmed |= isinstance(decision.step, Found | Swap)  # etcd's start awaits nothing else
+            if isinstance(decision.step, Start):
+                self._started.put_nowait(o)
             return f"done: {result}"
         self._failing_since = self._failing_since if self._failures else self.world.now()
         self._failures, self._trouble = self._failures + 1, f"{kind}: {result}"

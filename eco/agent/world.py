@@ -11,11 +11,11 @@ from msgspec import Struct, field
 from eco.agent.care import Care
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Mapping
+    from collections.abc import Awaitable, Callable, Mapping
 
     from eco.agent.credentials import Credentials
     from eco.agent.restoring import Restoring
-    from eco.core.model import Instance, Observation, Setup
+    from eco.core.model import Disk, Instance, Observation, Setup
     from eco.etcd.flags import EtcdSettings
     from eco.etcd.install import Binaries
     from eco.ports import Archive, Child, DataDirectory, EtcdApi, Peers, Provider, Registry
@@ -52,6 +52,8 @@ class World(Struct, frozen=True):
     wall: Callable[[], str]
     heed: Callable[[Observation], None] = lambda _: None
     """Told of every look before its settings are compared: they may follow from it."""
+    campaign: Callable[[Instance, Disk], Awaitable[None]] | None = None
+    """What spares an only voter the wait for its election (`eco.agent.campaign`)."""
     credentials: Credentials | None = None
     """My certificates, where the cluster has an authority for them."""
     care: Care = field(default_factory=Care)

@@ -711,6 +711,8 @@ class Report(Struct, frozen=True):
     volume: str = ""
     last_term: int = 0
     last_index: int = 0
+    shortened: bool = False
+    """Its log goes on behind that entry, and etcd dies of what follows."""
     committed: int = 0
     """The last raft index that its log or database calls committed."""
     newest: int = 0

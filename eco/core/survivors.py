@@ -181,7 +181,7 @@ def data_sets(view: View) -> tuple[DataSet, ...]:
     for name, report in sorted(view.reports.items()):
         fixed = view.binds(report.frozen, report.generation) or report.holding is Holding.DAMAGED
         if fixed and report.last_index:
-            damage = "it is damaged" if report.holding is Holding.DAMAGED else ""
+            damage = "it is damaged" if report.holding is Holding.DAMAGED or report.shortened else ""
             place = (report.generation, report.incarnation, report.last_term, report.last_index)
             sets.append(DataSet(name, MEMBER, *place, damage=damage))
         sets += [replace(aside, holder=name) for aside in report.aside]
@@ -195,7 +195,7 @@ def _mine(view: View) -> list[DataSet]:
     sets = [replace(aside, holder=view.o.me) for aside in disk.aside]
     if (disk.data is Data.PRESENT and view.pledged) or view.spoiled:
         place = (view.generation, disk.stamp.incarnation, disk.last_term, disk.last_index)
-        damage = "it is damaged" if view.spoiled else ""
+        damage = "it is damaged" if view.spoiled or disk.last_index < view.disk.last_index else ""
         sets.append(DataSet(view.o.me, MEMBER, *place, damage=damage))
     return sets
 

@@ -30,6 +30,7 @@ from enum import Enum
 from typing import TYPE_CHECKING, assert_never
 
 from msgspec import Struct
+from msgspec.structs import replace
 
 from eco.core.model import DATABASE, MEMBER
 from eco.errors import Corrupt, Unavailable
@@ -47,6 +48,9 @@ if TYPE_CHECKING:
 
 ELECTION_MS = 1000
 """etcd's default election time-out."""
+
+SENT = ".snap.db"
+"""How the name of a database ends that a leader has sent, until it is put in its place."""
 
 _TRIES = 3
 _MINOR = rb"3\.([1-9]\d?)\.\d"
@@ -155,6 +159,8 @@ class _Work(Struct, frozen=True):
         self.progress("read", 1.0)
         if log.snapshot_index and await in_thread("reading the database", self._is_useless, log):
             raise Corrupt(f"{base} is empty or another's, and the log may lack what came up to {log.snapshot_index}")
+        if held < log.last_index and await in_thread("reading the log", self._supersedes):
+            log = replace(log, last_term=self.database.term, last_index=held)
         if held >= log.last_index or end is None:
             return _told(base, How.RAW if log.damage else How.APPLIED, log, held)
         faults: dict[str, None] = {}
@@ -166,6 +172,13 @@ class _Work(Struct, frozen=True):
                 await _control(fault, self.database, self.member, self.into, self.binaries)
         await in_thread("clearing", self.durable.clear, "extract.raw", self.into)
         return _told(base, How.RAW, log, held, faults)
+
+    def _supersedes(self) -> bool:
+        """Whether a leader has sent the database in place of the log's tail, which etcd has not yet written down."""
+        if not self.base.name.endswith(SENT) or not self.database.term:
+            return False
+        with explained(self.member):
+            return wal.term_at(self.member / "wal", self.database.consistent_index) not in {0, self.database.term}
 
     def _is_useless(self, log: wal.Log) -> bool:
         """Whether the database is empty, or not the member's that it lies with. A spare may be of before it joined."""
@@ -301,7 +314,7 @@ def _base(directory: Path, spare: Path | None) -> tuple[Path, Database]:
         return spare, _read(spare)
     with explained(directory):
         files = sorted(directory.iterdir()) if directory.is_dir() else ()
-        paths = [path for path in files if path.name == "db" or path.name.endswith(".snap.db")]
+        paths = [path for path in files if path.name == "db" or path.name.endswith(SENT)]
     found, faults = [], []
     for path in paths:
         try:

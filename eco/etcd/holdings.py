@@ -132,8 +132,9 @@ class Holdings:
         if not log.damage and beyond:
             applied = f"the write-ahead log ends at index {end}, and the database has applied {read.consistent_index}"
             log = replace(log, damage=f"{applied}: the log was cut")
-        voters = read.voters or tuple(member.id for member in read.members if not member.is_learner)
-        peer_urls = {m.id: m.peer_urls for m in read.members if m.id in voters and m.peer_urls}
+        # A restore leaves raft's configuration as it was: it names none of the members then.
+        voters = [m for m in read.members if m.id in read.voters] or [m for m in read.members if not m.is_learner]
+        peer_urls = {m.id: m.peer_urls for m in voters if m.peer_urls}
         return Findings(state, reaching(log, read), peer_urls, max(log.commit, read.consistent_index))
 
     def _bereft(self) -> str:

@@ -192,26 +192,28 @@ def find(directory: Path, entry: re.Pattern[bytes], *, since: int = 0) -> tuple[
 
 
 def term_at(directory: Path, index: int) -> int:
-    """The term of this entry, or of a snapshot mark that stands for it, if the log goes on from there; else 0.
+    """The term of this entry, or of a committed snapshot mark that stands for it, if the log goes on from there; else 0.
 
     It does not where a leader's snapshot has replaced what follows: those entries still lie there, and may never have
     been committed. Raises `OSError`.
     """
-    found = 0
+    found = marked = commit = 0
     spans: dict[int, range] = {}  # the indices of each term's entries
     for kind, data in _records(directory, index):
         if kind == _ENTRY:
             _, term, at = _numbers(data, 3)
             spans[term] = range(min(at, spans[term].start) if term in spans else at, at + 1)
             if at <= index:
-                found = term if at == index else 0
+                found, marked = term if at == index else 0, 0
+        elif kind == _STATE:
+            _, _, commit = _numbers(data, 3)
         elif kind == _SNAPSHOT:
             at, term = _numbers(data, 2)
             if at == index:
-                found = term
+                marked = term
             elif at > index and at not in spans.get(term, ()):
-                found = 0
-    return found
+                found = marked = 0
+    return marked if marked and commit >= index else found
 
 
 def _records(directory: Path, since: int) -> Iterator[tuple[int, bytes]]:

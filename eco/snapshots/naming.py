@@ -155,10 +155,10 @@ def described(raw: bytes, key: str, cluster: str) -> Snapshot:
 def _flaw(manifest: Manifest, cluster: str) -> str:
     if manifest.cluster != cluster:
         return f"is one of the cluster {manifest.cluster!r}"
-    if min(manifest.generation, manifest.revision, manifest.stored_size) < 1:
+    if min(manifest.generation, manifest.revision, manifest.consistent_index, manifest.stored_size) < 1:
         return "describes nothing that was ever taken"
-    if min(manifest.consistent_index, manifest.term) < 0:
-        return "has a raft index or term below 0"
+    if manifest.term < 0:
+        return "has a raft term below 0"
     if manifest.raw_size <= _HASH_SIZE or manifest.raw_size % _SECTOR != _HASH_SIZE:
         return f"gives a size, {manifest.raw_size} bytes, that no snapshot of etcd has"
     if not (_HASH.fullmatch(manifest.raw_sha256) and _HASH.fullmatch(manifest.stored_sha256)):

@@ -270,6 +270,7 @@ def _report(o: Observation, d: Decision, holding: Holding, *, volume: str, waiti
         volume=volume,
         last_term=offer.last_term if offer else 0,
         last_index=max(offer.last_index if offer else 0, mine.raft_index if mine else 0),
+        shortened=offer is not None and disk is not None and offer.last_index < disk.last_index,
         committed=disk.committed if disk else 0,
         serving=serving,
         is_learner=mine is not None and mine.is_learner,

@@ -739,6 +739,13 @@ async def test_a_final_one_that_holds_nothing_new_is_left_out(stage: Stage) -> N
     assert await stage.taken() == [41]
 
 
+async def test_a_learner_that_has_got_no_database_yet_leaves_no_final_one(stage: Stage) -> None:
+    said = await stage.backups.final(stage.look(), left(stage, 0, 0))
+
+    assert "has applied nothing" in said
+    assert await stage.taken() == []
+
+
 async def test_a_log_that_cannot_be_read_costs_no_more_than_itself(stage: Stage) -> None:
     member = left(stage, 77, 80)
     stage.node.tools.fault = Corrupt("the log is garbage")

@@ -113,9 +113,10 @@ def newest(fleet: Fleet) -> tuple[int, str]:
     return charter["number"], charter["cluster_id"]
 
 
-def snapshots(fleet: Fleet) -> list[Path]:
-    """Every snapshot in the store, by generation and revision."""
-    return sorted(fleet.store.rglob("snapshots/*/*.db.zst"))
+def snapshots(fleet: Fleet, *, unfinished: bool = False) -> list[Path]:
+    """Every snapshot in the store, by generation and revision; if asked, also those whose manifest is not there."""
+    files = sorted(fleet.store.rglob("snapshots/*/*.db.zst"))
+    return [file for file in files if unfinished or file.with_suffix("").with_suffix(".json").exists()]
 
 
 def lead(fleet: Fleet, node: Node) -> None:

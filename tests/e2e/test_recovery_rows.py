@@ -175,7 +175,7 @@ def test_a_snapshot_that_was_cut_off_is_never_restored_row29(new_fleet: Callable
     arm(taker)
     with pytest.raises((OSError, http.client.HTTPException)):
         taker.ask("snapshot")
-    eventually(lambda: snapshots(fleet)[-1] != whole, 10, "all but its manifest is there")
+    eventually(lambda: snapshots(fleet, unfinished=True)[-1] != whole, 10, "all but its manifest is there")
     (taker.home / "armed").unlink()
 
     since = destroy(fleet.nodes.values())

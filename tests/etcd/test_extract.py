@@ -19,6 +19,7 @@ from eco.etcd import bolt, install, leash, pids, replay, tail, wal
 from eco.etcd.extract import Extracted, How, _base, _told, _Work, extract
 from eco.etcd.holdings import Holdings
 from eco.etcd.leashed import leashed
+from eco.etcd.marks import _mark
 from tests.etcd import bench
 from tests.etcd.servers import Server, serving, until
 from tests.etcd.stored import SECONDS, Pair, fingerprint, leader_first
@@ -305,6 +306,38 @@ async def test_a_log_does_not_go_on_from_entries_that_nobody_has_followed(each: 
 
         with pytest.raises(Corrupt, match="it lacks entry"):
             await each.extract(others[0].directory / "member", spare=spare)
+
+
+@pytest.mark.parametrize("marked", [False, True])
+async def test_what_nobody_has_followed_is_not_applied_to_the_database_that_was_sent_in_its_place(
+    each: Bench, *, marked: bool
+) -> None:
+    """etcd stores the file, then the mark, then the HardState that commits it; the power is cut in between."""
+    servers = each.cluster()
+    async with serving(servers, each.client):
+        deposed, *others = await leader_first(servers, each.client)
+        await each.stored.put(deposed, "early")
+        for server in others:
+            server.kill()
+        await asyncio.gather(*(each.stored.is_acknowledged(deposed, f"never/{number}", 1) for number in range(40)))
+        deposed.kill()
+        for server in others:
+            server.start()
+        await others[0].served(each.client)
+        await each.stored.put(others[0], *TAIL)
+        sent, truth = await each.saved(others[0]), await each.stored.everything(others[0])
+    member, told = deposed.directory / "member", bolt.read(sent)
+    sent.rename(member / "snap" / f"{told.consistent_index:016x}.snap.db")
+    log, end = wal.read_to_end(member / "wal")
+    assert end is not None
+    assert log.last_index > told.consistent_index
+    if marked:
+        _mark(end, told.term, told.consistent_index)
+
+    extracted = await each.extract(member)
+
+    assert await each.holds(extracted.db) == truth
+    assert extracted.dropped is None
 
 
 @pytest.mark.parametrize("lost", ["emptied", "made anew", "of before", "deleted", "deleted with its directory"])

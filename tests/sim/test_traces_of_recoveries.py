@@ -27,6 +27,7 @@ from tests.sim.stories import (
     mount_late,
     order,
     serving,
+    sign_of_life,
     told,
     wipe,
 )
@@ -647,3 +648,35 @@ def test_a_log_is_not_given_up_while_the_snapshots_that_it_could_go_on_from_are_
         await stage.until(healthy("ab"), WELL, "well")
 
     told("ab", story)
+
+
+def test_a_log_whose_tail_is_dropped_does_not_prove_that_nothing_is_lost() -> None:
+    """A write is on two disks: one is switched off, and etcd dies of it on the other."""
+
+    async def story(stage: Stage) -> None:
+        await stage.for_seconds(70)
+        cluster, first, (behind, torn) = serving(stage), leader(stage), followers(stage)
+        beats = sign_of_life(stage)["counter"]
+        await stage.until(lambda _: sign_of_life(stage)["counter"] > beats, WELL, "a sign of life", every=0.05)
+        await stage.for_seconds(5)
+        behind.lose_power()
+        await stage.for_seconds(0.1)
+        ends = behind.volume.files.log.index
+        await stage.until(
+            lambda _: cluster.committed.index > ends and holds(torn, cluster.committed), WELL, "a write", every=INSTANT
+        )
+        first.lose_power()
+        torn.lose_power()
+        torn.volume.files.torn = True
+        behind.move("behind.2")
+        torn.move("torn.2")
+        await stage.for_seconds(60)
+
+        await order(stage, 2)
+        await stage.for_seconds(LONG)
+
+        assert not founded(2)(stage)
+        first.boot()
+        await stage.until(founded(2), WELL, "founded")
+
+    told("abc", story)

@@ -74,6 +74,7 @@ def test_any_node_gives_a_name_that_is_ours_and_a_key(by: str) -> None:
         ("revision", 1 << 70),
         ("revision", "255"),
         ("consistent_index", -1),
+        ("consistent_index", 0),
         ("term", -1),
         ("taken_at", "2026-11-21T19:37:47+00:00"),
         ("taken_at", "2026-11-21T19:37:46+01:00"),
