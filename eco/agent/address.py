@@ -56,9 +56,9 @@ def struck_off(registry: Sight[RegistryView], group: Sight[Group]) -> tuple[Inst
 
 
 def omitted(registry: Sight[RegistryView], group: Sight[Group]) -> tuple[Instance, ...]:
-    """Those who may still be voters, and whom a provider neither lists nor calls gone. Its list may be wrong, and an
-    agent that answers there may hold what nobody else does."""
-    if isinstance(registry, Unknown) or isinstance(group, Unknown) or group.value.operated:
+    """Those who may still be voters, and whom a provider neither lists nor calls gone. Its list may be wrong, as may
+    a person's, and an agent that answers there may hold what nobody else does."""
+    if isinstance(registry, Unknown) or isinstance(group, Unknown):
         return ()
     rosters = registry.value.rosters
     confirmed = [roster.seq for roster in rosters if roster.confirmed]

@@ -38,7 +38,18 @@ from eco.core.model import (
 from eco.core.seeding import listed, obstacle_to_birth
 from eco.core.sight import Unknown
 from eco.core.steps import Adopt, Burn, Forfeit, Found, Freeze, Hold, Release, Restore, Step, Swap
-from eco.core.survivors import archive_of, best, breach, data_sets, described, lossless, ordered, reference, unusable
+from eco.core.survivors import (
+    archive_of,
+    best,
+    breach,
+    data_sets,
+    described,
+    lossless,
+    no_source,
+    ordered,
+    reference,
+    unusable,
+)
 from eco.core.view import LOST, Evidence, View
 
 if TYPE_CHECKING:
@@ -161,11 +172,11 @@ def claim(view: View, memory: Memory, policy: Policy) -> Step:
     obstacle = obstacle_to_claim(view, memory, policy)
     source = best(view)
     if obstacle or source is None:
-        return Hold(obstacle or "nothing is left that the cluster could be restored from")
+        return Hold(obstacle or no_source(view))
     why = breach(view) or "an operator asked for it"
     turn = _turn(view, source)
     if turn != view.o.me:
-        but = f"; {UNLISTED}" if view.presence(turn) is None and not view.wanted else ""
+        but = f"; {UNLISTED}" if view.presence(turn) is None else ""
         return Hold(f"{why}; {turn} founds generation {view.next_number} from {described(source)}{but}")
     return make_ready(view, source, why, bump=not lossless(view) or isinstance(source, Snapshot))
 

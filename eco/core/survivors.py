@@ -144,6 +144,19 @@ def nothing_left(view: View) -> bool:
     return not archive.snapshots if archive is not None else view.registry is not None and not view.registry.snapshots
 
 
+def ruins(view: View) -> list[str]:
+    """Whose data directory holds damaged data."""
+    mine = {view.o.me} if view.spoiled else set()
+    return sorted(mine | {name for name, report in view.reports.items() if report.holding is Holding.DAMAGED})
+
+
+def no_source(view: View) -> str:
+    """The sentence that says that there is no best data. What cannot be read is left to a person: no order ends it."""
+    ruined = ruins(view)
+    way_out = f"; to give up the unreadable data of {listed(ruined)}, move `member` out of the data directory there"
+    return f"nothing is left that the cluster could be restored from{way_out if ruined else ''}"
+
+
 def lossless(view: View) -> bool:
     """The frozen voters' logs hold every write that any quorum acknowledged (Raft 5.4.1: each quorum shares a voter
     with them in every set that may be in force, and the last entry ranks them)."""

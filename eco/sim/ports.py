@@ -128,10 +128,10 @@ class StageProvider(Port):
         if provider.slow:
             await asyncio.sleep(self._stage.rng.uniform(0, provider.slow))
         group = provider.group(self._stage.loop.time())
-        if self._me not in {instance.name for instance in group.instances}:
-            raise Unavailable(f"the group lacks this node, {self._me}")
         written = provider.written.get(self._me)
         instances = tuple(i for i in group.instances if written is None or i.name in written)
+        if self._me not in {instance.name for instance in instances}:
+            raise Unavailable(f"the group lacks this node, {self._me}")
         return Group(
             instances,
             group.desired if written is None else len(instances),

@@ -676,7 +676,7 @@ def test_a_log_whose_tail_is_dropped_does_not_prove_that_nothing_is_lost() -> No
         await stage.for_seconds(LONG)
 
         assert not founded(2)(stage)
-        first.boot()
+        first.power_on()
         await stage.until(founded(2), WELL, "founded")
 
     told("abc", story)

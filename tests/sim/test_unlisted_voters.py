@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from eco.sim.stage import healthy
-from tests.sim.stories import AVAILABLE, WELL, frozen, generations, leave_only, order, serving, told
+from tests.sim.stories import AVAILABLE, LONG, WELL, frozen, generations, leave_only, order, serving, told, wipe
 
 if TYPE_CHECKING:
     from eco.sim.stage import Stage
@@ -103,3 +103,19 @@ def test_an_omitted_voter_that_has_frozen_the_best_log_is_named_with_the_way_out
         assert "bring it back into the group" in stage.scene()
 
     told("ab", story, policy=AVAILABLE)
+
+
+def test_a_survivor_that_answers_is_not_given_up_for_being_taken_off_a_written_list() -> None:
+    async def story(stage: Stage) -> None:
+        await stage.for_seconds(60.0)
+        stage.provider.written.update(dict.fromkeys("abc", "ab"))
+        for name in "ab":
+            wipe(stage.machines[name])
+        await stage.for_seconds(LONG)
+
+        assert generations(stage) == [1]
+        assert "it answers, and the provider does not list it" in stage.scene()
+        stage.provider.written.clear()
+        await stage.until(healthy("abc"), WELL, "well")
+
+    told("abc", story)

@@ -112,10 +112,10 @@ def prospect(o: Observation, policy: Policy, order: Order | None = None) -> Pros
 
 def _obstacle(view: View, source: DataSet | Snapshot | None, policy: Policy) -> str:
     """What keeps the next generation from being founded: from what is left; or born, where nothing ever was, or is."""
-    if view.charter is None or (source is None and view.may_begin_empty):
+    if view.charter is None or (source is None and view.may_begin_empty and not survivors.ruins(view)):
         return survivors.unusable(view, survivors.ordered(view)) or seeding.obstacle_to_birth(view, PATIENT, policy)
     obstacle = claims.obstacle_to_claim(view, PATIENT, policy)
-    return obstacle or ("" if source is not None else "nothing is left that the cluster could be restored from")
+    return obstacle or ("" if source is not None else survivors.no_source(view))
 
 
 def forgotten(view: View) -> str:
