@@ -131,8 +131,8 @@ class Backups:
         self._wanted, self._standing, self._abroad = False, "", False
         self._doubted: frozenset[Id] = frozenset()
         self._doubted_at: float | None = None
-        self.passed = 0, 0
-        """As `Upkeep` has it."""
+        self.passed, self.passed_term = (0, 0), 0
+        """As `Upkeep` has them."""
 
     # ------------------------------------------------------------ the chore
 
@@ -214,7 +214,7 @@ class Backups:
         await self._list()
         status = await self._up_to_date(view)
         newest, decided = self._newest(view), self._decided(view, status)
-        self.passed = passed(newest, status)
+        self.passed, self.passed_term = passed(newest, status), newest.term if newest else 0
         enough = asked and newest is not None and covers(newest, status) and not self._is_suspect(newest)
         if newest is not None and (isinstance(decided, Unchanged) or enough):
             return self._unchanged(newest)
@@ -558,7 +558,7 @@ def passed(newest: Snapshot | None, status: MemberStatus) -> tuple[int, int]:
     """
     if newest is None or newest.cluster_id != status.cluster_id or newest.term < status.term:
         return 0, 0
-    further = newest.consistent_index > status.applied_index
+    further = (newest.term, newest.consistent_index) > (status.term, status.applied_index)
     return (newest.generation, newest.consistent_index) if further else (0, 0)
 
 

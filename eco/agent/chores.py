@@ -21,6 +21,7 @@ from eco.core.model import Beat, Data, Observation, Running
 from eco.core.news import news
 from eco.core.reseeding import BEAT
 from eco.core.sight import Known, Unknown
+from eco.core.survivors import told_registry
 from eco.core.view import View, view_of
 from eco.errors import Corrupt, Refused, Unavailable
 
@@ -269,6 +270,10 @@ class Records:
         that cannot be looked at, for a hole in its rosters perhaps, is offered mine all the same.
         """
         view = view_of(o)
+        if view.group is not None and view.orders and (told := told_registry(view)):
+            log.warning("The registry has lost its owner object: it is written again from a manifest, as ordered.")
+            await self.world.registry.repair(told, view.group.identity)
+            return
         if view.disk is None or not view.disk.stamp.registry_id:
             return
         stamp, registry = view.disk.stamp, view.registry

@@ -12,6 +12,7 @@ work is begun anew; what was begun is discarded.
 from __future__ import annotations
 
 import asyncio
+import errno
 import shutil
 from contextlib import suppress
 from dataclasses import dataclass, field
@@ -268,21 +269,30 @@ class Restoring:
         return place / FETCHED
 
     async def _extracted(self, job: Job, member: Path, place: Path) -> extract.Extracted:
-        """What a data set amounts to. Where its database is garbage, or too old, its log goes on from a snapshot."""
+        """What a data set amounts to. Where its database is garbage, too old, or on a sector that cannot be read, its
+        log goes on from a snapshot."""
         from eco.etcd.extract import How  # noqa: PLC0415 - as the tools
 
-        if job.spares != ():
-            with suppress(Corrupt):
-                own = await self._sound(job, member, place)
-                if own.how is not How.RAW or own.kept_index >= own.last_index:
-                    return own
+        try:
+            own = await self._sound(job, member, place)
+        except (Corrupt, Unavailable) as fault:
+            broken = isinstance(fault, Corrupt) or getattr(fault.__cause__, "errno", 0) == errno.EIO
+            if broken and (spared := await self._spared(job, member, place)):
+                return spared
+            raise
+        if own.how is not How.RAW or own.kept_index >= own.last_index:
+            return own
+        return await self._spared(job, member, place) or own
+
+    async def _spared(self, job: Job, member: Path, place: Path) -> extract.Extracted | None:
+        """The whole log, gone on from the best snapshot that it does go on from."""
         if job.spares is None:
             raise Unavailable("its log does not go on from its database, and the snapshots are not known yet")
         for snapshot in job.spares:
             with suppress(Corrupt):
                 return await self._sound(job, member, place, await self._fetched(snapshot, place))
             (place / FETCHED).unlink(missing_ok=True)
-        return await self._sound(job, member, place)
+        return None
 
     async def _sound(self, job: Job, member: Path, place: Path, spare: Path | None = None) -> extract.Extracted:
         """Extract, and look at every page: etcd would end over a lost one after the founding. A database that is taken

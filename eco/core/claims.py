@@ -23,6 +23,7 @@ from eco.core.survivors import (
     ordered,
     passing,
     strangers,
+    told_registry,
     unusable,
 )
 from eco.core.view import Evidence, View
@@ -59,6 +60,7 @@ def obstacle_to_source(view: View, memory: Memory, policy: Policy) -> str:
         or _unread(view)
         or _rolled_back(view)
         or _forgotten(view, memory)
+        or _ownerless(view)
     )
 
 
@@ -228,6 +230,13 @@ def _rolled_back(view: View) -> str:
     told = f"the store holds a snapshot of generation {lived}, and the registry knows of {known} generations only"
     back = "was it rolled back? awaiting its charters, which a member of that generation gives back"
     return f"{told}: {back}; or if none is left, eco recover --yes goes on without them"
+
+
+def _ownerless(view: View) -> str:
+    """Nothing is founded in a registry whose owner object is gone. A survivor's stamp mends that by itself."""
+    if not told_registry(view) or view.orders:
+        return ""
+    return "the store has lost cluster.json; if no disk is left that knows it, eco recover --yes writes it again"
 
 
 def _forgotten(view: View, memory: Memory) -> str:

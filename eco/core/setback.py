@@ -1,5 +1,5 @@
 """A cluster that serves from an earlier state of all its disks: the machines were reverted to images, or their volumes
-to copies, and the store was not.
+to copies, and the store was not; or a person has run `--force-new-cluster` on a member that was behind.
 
 etcd notices nothing, and the generation has two histories then. Whatever compares how far something reaches takes the
 snapshots of the abandoned one for the newer ones, as their entries have higher indices: no backup would be taken, and
@@ -33,7 +33,8 @@ def suffered(view: View, memory: Memory) -> Loss | None:
     now, lack = mine.mine, memory.lack
     began_short = lack.index if lack.most and lack.generation == charter.number else 0
     reached = max(_reached(view, charter.number), began_short)
-    if reached <= now.raft_index and not began_short:  # who began short of it may have written more since
+    outranked = view.o.upkeep.passed[0] == charter.number and view.o.upkeep.passed_term > now.term
+    if reached <= now.raft_index and not (began_short or outranked):  # it may have written more since
         return None
     went = f"the cluster had come to raft index {reached}, and went on from an earlier one: its disks were set back"
     says = f"{went}; what was written after revision {now.revision}, or before, may not be there any more"

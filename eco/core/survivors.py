@@ -335,6 +335,15 @@ def own(archive: ArchiveView, view: View) -> ArchiveView:
     return replace(archive, snapshots=kept)
 
 
+def told_registry(view: View) -> str:
+    """The id of a registry that has lost its owner object, by the best snapshot of a cluster that it has founded."""
+    registry, archive = view.registry, archive_of(view)
+    if registry is None or registry.registry_id or archive is None:
+        return ""
+    clusters = {charter.cluster_id for charter in registry.charters}
+    return next((s.registry_id for s in reversed(archive.snapshots) if s.cluster_id in clusters), "")
+
+
 def generation_told(view: View) -> int:
     """The newest generation that any snapshot in the store names; 0 when there is none, or they are not known."""
     archive = archive_of(view)

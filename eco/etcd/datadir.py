@@ -93,9 +93,9 @@ class EtcdDirectory:
         with explained(self.path):
             self.path.mkdir(mode=0o700, parents=True, exist_ok=True)
             _warn_of_strangers(self.path)
-            if os.path.ismount(self._member):
+            for place in filter(os.path.ismount, (self._member, self._member / "wal", self._member / "snap")):
                 why = "were it late, it would pass for wiped, and it cannot be set aside"
-                raise Unavailable(f"a disk is mounted at {self._member}; {why}: have it hold all of {self.path}")
+                raise Unavailable(f"a disk is mounted at {place}; {why}: have it hold all of {self.path}")
         self._durable.make("open", self._eco)
         with explained(self._eco):
             _close_to_strangers(self._eco)
@@ -147,6 +147,8 @@ class EtcdDirectory:
         """
         self._hold()
         stamp = self._stamp()
+        if not running:
+            self._holdings.check_links(used=stamp is not None and stamp.started)
         data, found = self._holdings.look(running=running, whole=stamp is not None and stamp.pledge is not None)
         stamped = stamp is not None
         if stamp is None:
@@ -361,13 +363,14 @@ class EtcdDirectory:
         return self._device[1]
 
     def _set_asides(self, stamp: Stamp) -> tuple[DataSet, ...]:
-        """The data sets below `eco/old/` that are of my cluster and registry, as far as either is known."""
+        """The data sets below `eco/old/` that hold anything, of my cluster and registry as far as either is known."""
         self._asides = asides.look(self._old, self._me, self._asides, self._durable)
         mine = (stamp.cluster, stamp.registry_id)
         return tuple(
             aside.data
             for aside in self._asides.values()
             if not any(map(_differ, (aside.cluster, aside.registry_id), mine))
+            and (aside.data.last_index or aside.data.damage)
         )
 
     def _restored(self, stamp: Stamp) -> Restored | None:

@@ -37,6 +37,7 @@ from eco.errors import Corrupt, Unavailable
 from eco.etcd import bolt, marks, tail, wal
 from eco.etcd.copies import copy, in_thread
 from eco.etcd.durable import Durable, explained
+from eco.etcd.holdings import SENT
 from eco.etcd.replay import LONGEST_ELECTION, Removed, replay
 
 if TYPE_CHECKING:
@@ -48,9 +49,6 @@ if TYPE_CHECKING:
 
 ELECTION_MS = 1000
 """etcd's default election time-out."""
-
-SENT = ".snap.db"
-"""How the name of a database ends that a leader has sent, until it is put in its place."""
 
 _TRIES = 3
 _MINOR = rb"3\.([1-9]\d?)\.\d"
@@ -194,7 +192,7 @@ class _Work(Struct, frozen=True):
             files = await in_thread("listing files", self._files, home, since, end)
             await copy(files, lambda share: self.progress("copy", share))
             self.on_effect("extract.commit")
-            await in_thread("writing the log", self._prepare, home / "member", log, end, index)
+            await in_thread("writing the log", self._prepare, home / "member", log, end, index, since)
             self.on_effect("extract.apply")
             await self.replayed(home, database, index, election_ms)
             reached = (await in_thread("reading the database", _read, database)).consistent_index
@@ -229,12 +227,12 @@ class _Work(Struct, frozen=True):
         own = [(path, home / "member" / path.parent.name / path.name) for path in (*log, *snapshots.values())]
         return [*own, (self.base, home / MEMBER / DATABASE)]
 
-    def _prepare(self, copied: Path, log: wal.Log, end: wal.End, index: int) -> None:
+    def _prepare(self, copied: Path, log: wal.Log, end: wal.End, index: int, since: int) -> None:
         """Make a copied log committed up to `index`, nobody's, and such that this etcd can go on in it."""
-        directory = copied / "wal"
+        directory, held = copied / "wal", self.database.consistent_index
         end = wal.End(directory / end.segment.name, end.offset, end.crc)
         with explained(directory):
-            if self.is_spare or log.snapshot_index > self.database.consistent_index:
+            if self.is_spare or log.snapshot_index > held or since == held > 0:
                 end = marks.rewind(copied, end, self.database)
             tail.commit(log, end, index)
             if self.binaries.version >= marks.DIES_OF_V2:
@@ -352,12 +350,13 @@ def _written_by(database: Database, log: Path) -> int | None:
 def _ways(log: wal.Log, held: int, since: int) -> Iterator[tuple[How, int, int]]:
     """The ways to apply more than a database holds, the best first: how, up to which entry, with the log since which.
 
-    Should etcd's newest snapshot be broken, it takes an older one, if the log goes back to that.
+    Should etcd's newest snapshot be broken, it takes an older one, if the log goes back to that; else one is made
+    of the database.
     """
     known = min(log.commit, log.last_index)
     for how, index in ((How.WHOLE, log.last_index), (How.COMMITTED, known)):
         if index > held and (how is How.WHOLE or known < log.last_index):
-            yield from ((how, index, start) for start in dict.fromkeys((since, 0)))
+            yield from ((how, index, start) for start in dict.fromkeys((since, 0, held)))
 
 
 def _told(db: Path, how: How, log: wal.Log, kept: int, faults: Iterable[str] = ()) -> Extracted:

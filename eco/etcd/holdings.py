@@ -10,6 +10,7 @@ from __future__ import annotations
 import fcntl
 import logging
 import os
+from contextlib import suppress
 from typing import TYPE_CHECKING
 
 from msgspec import Struct, field
@@ -28,6 +29,9 @@ if TYPE_CHECKING:
     from eco.core.model import Id
 
 _logger = logging.getLogger(__name__)
+
+SENT = ".snap.db"
+"""How the name of a database ends that a leader has sent, until it is put in its place."""
 
 _YOUNGEST_DATABASE = 1 << 20
 
@@ -62,9 +66,16 @@ class Holdings:
 
     def is_blank(self) -> bool:
         """Whether the directory is there without that of the log, which etcd renames into its place with the first
-        segment in it, before it talks to anybody (`Create` in server/storage/wal/wal.go)."""
+        segment in it, before it talks to anybody (`Create` in server/storage/wal/wal.go); or nothing was logged."""
         with explained(self._path):
-            return self._path.is_dir() and not (self._path / "wal").exists()
+            return self._path.is_dir() and (not (self._path / "wal").exists() or self._is_unbegun())
+
+    def _is_unbegun(self) -> bool:
+        """Whether the log says whose it is, and no more. Started on that, a founder would know of no voter, for ever:
+        they are its first entries."""
+        log = self._found.log
+        bare = log.member_id and not (log.damage or log.term or log.last_index or log.snapshot_index)
+        return bool(bare) and not self._has_lived()
 
     def look(self, *, running: bool, whole: bool) -> tuple[Data, Findings]:
         """What is there; while etcd runs, what was read before still stands. `whole`: every entry of the log is read.
@@ -76,7 +87,6 @@ class Holdings:
             found = replace(self._found, log=replace(self._found.log, damage=""))
             return (Data.PRESENT if self.is_there() else Data.ABSENT), found
         with explained(directory):
-            self._check_links()
             segments = wal.segments(directory) if directory.is_dir() else ()
             if not segments and not self._has_lived():
                 self.forget()
@@ -85,6 +95,9 @@ class Holdings:
             state = (whole, *map(version, files))
             if state != self._found.state:
                 self._found = self._judged(state, wal.read(directory, whole=whole))
+                self._found = self._with_sent(self._found) if whole else self._found
+            if self._is_unbegun():
+                return Data.ABSENT, Findings()
         return (Data.DAMAGED if self._found.log.damage else Data.PRESENT), self._found
 
     def size(self) -> int:
@@ -95,12 +108,14 @@ class Holdings:
         except OSError:  # it is being made, or a file of it was just renamed
             return 0
 
-    def _check_links(self) -> None:
-        """What lies on another disk, which is not there, is not known to be lost. Raises `Unavailable`."""
+    def check_links(self, *, used: bool) -> None:
+        """What lies on another disk, which is not there, is not known to be lost. Once etcd has `used` it, an empty
+        directory may be its mount point. Raises `Unavailable`."""
         for path in (self._path, self._path / "wal", self._database.parent, self._database):
-            if path.is_symlink() and not path.exists():
-                lacks = f"{path} is a link to {path.readlink()}, which is not there"
-                raise Unavailable(f"{lacks}: mount that disk; or remove the link, if it is lost")
+            with explained(path):
+                if path.is_symlink() and (not path.exists() or (used and path.is_dir() and not any(path.iterdir()))):
+                    lacks = f"{path} is a link to {path.readlink()}, where nothing is"
+                    raise Unavailable(f"{lacks}: mount that disk; or remove the link, if it is lost")
 
     def _has_lived(self) -> bool:
         """Tell whether anything was ever applied to etcd's database.
@@ -137,11 +152,21 @@ class Holdings:
         peer_urls = {m.id: m.peer_urls for m in voters if m.peer_urls}
         return Findings(state, reaching(log, read), peer_urls, max(log.commit, read.consistent_index))
 
+    def _with_sent(self, found: Findings) -> Findings:
+        """A recovery can use a database that a leader has sent, although the log does not tell of it yet."""
+        lasts = [(found.log.last_term, found.log.last_index)]
+        for path in self._database.parent.glob(f"*{SENT}"):
+            with suppress(OSError, Corrupt):
+                sent = bolt.read(path)
+                lasts.append((sent.term, sent.consistent_index))
+        term, index = max(lasts)
+        return replace(found, log=replace(found.log, last_term=term, last_index=index))
+
     def _bereft(self) -> str:
         """What is wrong with an empty database, or another's: etcd would serve without what came before the log's last
         snapshot mark, unless a leader's database waits to be put in its place."""
         index = wal.read(self._path / "wal").snapshot_index
-        if not index or self._database.with_name(f"{index:016x}.snap.db").exists():
+        if not index or self._database.with_name(f"{index:016x}{SENT}").exists():
             return ""
         return f"the database is missing, empty or another's, and the log may lack what came up to entry {index}"
 

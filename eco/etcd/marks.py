@@ -84,7 +84,8 @@ def rewind(copy: Path, end: wal.End, held: bolt.Database) -> wal.End:
     the file has seen already. Raises `Corrupt` where the log does not go on from there, and `OSError`.
     """
     index = held.consistent_index
-    if not (term := wal.term_at(copy / "wal", index)):
+    term = wal.term_at(copy / "wal", index)
+    if not term or held.term not in {0, term}:
         raise Corrupt(f"the log does not go on from entry {index}")
     # snappb.Snapshot {1: crc, 2: data} holds
     # raftpb.Snapshot {1: data, 2: metadata {1: ConfState {1: voters, 2: learners}, 2: index, 3: term}}

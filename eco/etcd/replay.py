@@ -91,6 +91,7 @@ def _argv(binaries: Binaries, data: Path, election_ms: int) -> list[str]:
         "backend-batch-limit": 1,
         "quota-backend-bytes": -1,
         "snapshot-count": 1 << 40,
+        "max-learners": 1 << 10,
         "max-snapshots": 0,
         "max-wals": 0,
         "logger": "zap",

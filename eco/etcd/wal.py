@@ -192,7 +192,7 @@ def find(directory: Path, entry: re.Pattern[bytes], *, since: int = 0) -> tuple[
 
 
 def term_at(directory: Path, index: int) -> int:
-    """The term of this entry, or of a committed snapshot mark that stands for it, if the log goes on from there; else 0.
+    """The term of this entry, or of a committed snapshot mark in its place, if the log goes on from there; else 0.
 
     It does not where a leader's snapshot has replaced what follows: those entries still lie there, and may never have
     been committed. Raises `OSError`.
@@ -247,7 +247,8 @@ class _Reading:
         self.metadata = b""
         self.state = b""
         self.entry = b""
-        self.mark = b""
+        self.marks: list[bytes] = []
+        """Those since the entry `before_mark`."""
         self.before_mark = b""
         self.torn = False
         self.damage = ""
@@ -316,7 +317,8 @@ class _Reading:
     def keep(self, kind: int, data: bytes, offset: int) -> None:
         """Keep one of the rarer records. Raises `_Broken`."""
         if kind == _SNAPSHOT:
-            self.mark, self.before_mark = data, self.entry
+            earlier = self.marks[-_GLANCE:] if self.entry is self.before_mark else []
+            self.marks, self.before_mark = [*earlier, data], self.entry
         elif kind == _METADATA and self.metadata in (b"", data):
             self.metadata = data
         else:
@@ -327,10 +329,12 @@ class _Reading:
         member, cluster = _numbers(self.metadata, 2)
         _, last_term, last_index = _numbers(self.entry, 3)
         term, vote, commit = _numbers(self.state, 3)
-        mark_index, mark_term = _numbers(self.mark, 2)
-        ahead = mark_index > last_index or mark_term > last_term
-        if ahead and mark_index <= commit and self.entry is self.before_mark:
-            last_index, last_term = mark_index, mark_term
+        mark_index = mark_term = 0
+        for mark in self.marks:
+            mark_index, mark_term = _numbers(mark, 2)
+            ahead = mark_index > last_index or mark_term > last_term
+            if ahead and mark_index <= commit and self.entry is self.before_mark:
+                last_index, last_term = mark_index, mark_term
         return Log(
             member_id=hexed(member),
             cluster_id=hexed(cluster),

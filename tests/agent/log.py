@@ -13,15 +13,15 @@ if TYPE_CHECKING:
 METADATA, ENTRY, STATE, CRC, SNAPSHOT = range(1, 6)
 
 
-def write_log(directory: Path, member: str, cluster: str) -> None:
-    """Write the log of this member (ids in hex) into `directory`, unless there is one."""
+def write_log(directory: Path, member: str, cluster: str, *, begun: bool = True) -> None:
+    """Write the log of this member (ids in hex) into `directory`, unless there is one; not `begun`, its head alone."""
     if directory.is_dir():
         return
     identity = fields(int(member, 16), int(cluster, 16))
     mark, entry = fields(0, 0) + b"\x1a\x02\x08\x01", fields(0, 2, 1) + b"\x22\x01x"
     records = ((METADATA, identity), (SNAPSHOT, mark), (ENTRY, entry), (STATE, fields(2, 0, 1)))
     crc, segment = 0, framed(CRC, 0, b"")
-    for kind, data in records:
+    for kind, data in records if begun else records[:2]:
         crc = extend(crc, data)
         segment += framed(kind, crc, data)
     directory.mkdir(parents=True)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import dataclasses
 import subprocess
+import sys
 from contextlib import aclosing
 from typing import TYPE_CHECKING, Any
 
@@ -29,6 +30,10 @@ if TYPE_CHECKING:
     from eco.core.model import Work
     from eco.etcd.install import Binaries
     from tests.support import Addresses
+
+EIO = "/proc/self/mem"
+"""A file of which the first bytes give that error."""
+needs_proc = pytest.mark.skipif(sys.platform != "linux", reason="no file gives an I/O error here")
 
 ABOUT: dict[str, Any] = {
     "generation": 1,
@@ -153,8 +158,9 @@ async def test_a_log_whose_database_is_garbage_is_kept_whole_by_a_snapshot(
     data.close()
 
 
-async def test_a_log_whose_database_is_too_old_for_it_goes_on_from_a_snapshot(
-    etcd_binaries: Binaries, addresses: Addresses, tmp_path: Path
+@pytest.mark.parametrize("harm", ["old", pytest.param("unreadable", marks=needs_proc)])
+async def test_a_log_whose_database_is_too_old_or_unreadable_goes_on_from_a_snapshot(
+    etcd_binaries: Binaries, addresses: Addresses, tmp_path: Path, harm: str
 ) -> None:
     (server,), client, stored = founders(etcd_binaries.etcd, addresses.several(1), tmp_path), EtcdClient(), Stored()
     archive, database = Archive(MemoryStore(), "k"), server.directory / "member" / "snap" / "db"
@@ -174,6 +180,9 @@ async def test_a_log_whose_database_is_too_old_for_it_goes_on_from_a_snapshot(
     data = EtcdDirectory(server.directory, "a")
     side = Side(2, "33333333", "k-g2-token", Origin.SURVIVOR, MEMBER, bump=False)
     data.stamp("test", replace(data.look(running=False).stamp, started=True, side=side))
+    if harm == "unreadable":
+        database.unlink()
+        database.symlink_to(EIO)
     worker = Restoring(data, archive, EtcdTools(etcd_binaries, 1000), now, lambda: None)
 
     await worker.begin(Job(side, server.directory / "member", "a", server.at.peer_url, spares=(snapshot,)))

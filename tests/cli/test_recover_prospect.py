@@ -225,6 +225,11 @@ def test_no_sentence_is_said_of_what_is_not_known() -> None:
         ),
         (replace(look(), registry=Known(RegistryView("r", "k"))), ("b",), "no voter is called b"),
         (replace(look(), registry=Known(RegistryView("r", "k"))), (), "no generation was ever founded"),
+        (
+            replace(look(a=report("a", generation=0)), registry=Known(RegistryView("r", "k"))),
+            (),
+            "`etcd --force-new-cluster`",
+        ),
     ],
 )
 def test_a_wrong_word_is_refused(o: Observation, lost: tuple[str, ...], because: str) -> None:

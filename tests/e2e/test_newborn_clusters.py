@@ -2,9 +2,13 @@
 
 from __future__ import annotations
 
+import shutil
 from typing import TYPE_CHECKING
 
+from eco.etcd import wal
+from tests.agent.log import write_log
 from tests.e2e.patience import eventually, throughout
+from tests.e2e.recovery import QUICK, power_off
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -98,3 +102,24 @@ def test_a_second_agent_on_one_data_directory_is_refused(new_fleet: Callable[...
     assert second.ended(within=15) != 0
     second.says("lock|another agent|in use", within=0)
     assert (first.etcd_pid(), first.stamp(), first.situation) == (etcd, stamp, "SERVING")
+
+
+def test_a_founder_whose_first_entries_never_reached_the_disk_is_born_all_the_same(
+    new_fleet: Callable[..., Fleet],
+) -> None:
+    patient = {"election-timeout": "50s", "extra-flags": {"initial-election-tick-advance": "false"}}
+    fleet = new_fleet("ab", extra={"etcd": patient})
+    fleet.start()
+    eventually(lambda: all((node.data / "member/wal").exists() for node in fleet.nodes.values()), 30, "logs are made")
+    power_off(fleet.nodes.values())
+
+    for node in fleet.nodes.values():
+        log = wal.read(node.data / "member/wal")
+        shutil.rmtree(node.data / "member")
+        write_log(node.data / "member/wal", log.member_id, log.cluster_id, begun=False)
+    fleet.extra = QUICK
+    for node in fleet.nodes.values():
+        fleet.configure(node)
+    fleet.start()
+
+    fleet.healthy(within=60)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import shutil
+import subprocess
 from contextlib import suppress
 from typing import TYPE_CHECKING
 
@@ -10,7 +11,9 @@ import pytest
 
 from tests.e2e.gateway import NoAnswerError
 from tests.e2e.patience import eventually
-from tests.e2e.recovery import QUICK, destroy, power_off, revive, snapshots
+from tests.e2e.plain import flags
+from tests.e2e.processes import etcd_binary
+from tests.e2e.recovery import QUICK, destroy, lead, power_off, revive, snapshots
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable
@@ -161,3 +164,39 @@ def test_images_of_before_two_were_replaced_do_not_elect_each_other(new_fleet: C
 
     fleet.healthy(WELL)
     assert len(fleet["a"].etcd.everything("k/")) == 201
+
+
+@pytest.mark.long
+def test_a_cluster_that_was_forced_on_a_member_of_an_old_term_is_not_outranked_by_old_snapshots(
+    new_fleet: Callable[..., Fleet],
+) -> None:
+    fleet = new_fleet(extra=QUICK | {"unhealthy-member-ttl": "180s"})
+    a, b, c = fleet.nodes.values()
+    fleet.start()
+    fleet.healthy(BEGINS)
+    eventually(lambda: snapshots(fleet), BEGINS, "the first snapshot")
+    power_off([a])
+    for node in (b, c) * 5:
+        lead(fleet, node)
+    c.etcd.put("abandoned", "1")
+    c.ask("snapshot")
+    destroy([b, c])
+    forced = subprocess.Popen(
+        [etcd_binary(), *flags("a", a.address, a.data), "--force-new-cluster"], stderr=subprocess.DEVNULL
+    )
+    try:
+        a.serves(BEGINS)
+        for number in range(100):
+            a.etcd.put(f"k/{number}", "1")
+    finally:
+        forced.terminate()
+        forced.wait()
+
+    revive([a, b, c])
+    fleet.healthy(WELL)
+    eventually(lambda: len(fleet.founded()) == 2, BEGINS, "it is registered anew", explain=fleet.picture)
+    destroy([b, c])
+    revive([b, c])
+
+    fleet.healthy(WELL)
+    assert len(a.etcd.everything("k/")) == 100

@@ -15,6 +15,7 @@ from eco.core.model import Data, Disk, Join, Stamp
 from eco.errors import Corrupt, Unavailable
 from eco.etcd.client import EtcdClient
 from eco.etcd.datadir import EtcdDirectory
+from tests.agent.log import write_log
 from tests.etcd.servers import Server, founders, serving
 from tests.small_disks import needs_mount, small_disk
 
@@ -525,6 +526,17 @@ def test_a_log_that_was_never_made_is_told_from_one_that_was_deleted(
     assert not data.look(running=False).stillborn
 
 
+def test_a_log_without_its_first_entries_is_none(data: EtcdDirectory) -> None:
+    data.stamp("start.stamp", MINE)
+    write_log(data.path / "member" / "wal", "a", "c", begun=False)
+
+    disk = data.look(running=False)
+
+    assert (disk.data, disk.stillborn) == (Data.ABSENT, True)
+    data.set_aside("aside", "lost", replace(MINE, started=False))
+    assert data.look(running=False).aside == ()
+
+
 @pytest.mark.parametrize("linked", ["member", "member/wal", "member/snap"])
 def test_what_is_linked_to_a_disk_that_is_not_there_is_not_lost(data: EtcdDirectory, linked: str) -> None:
     (data.path / linked).parent.mkdir(exist_ok=True)
@@ -534,7 +546,24 @@ def test_what_is_linked_to_a_disk_that_is_not_there_is_not_lost(data: EtcdDirect
         data.look(running=False)
 
 
+@pytest.mark.parametrize("linked", ["member", "member/wal"])
+def test_what_is_linked_to_a_bare_mount_point_is_not_lost_once_etcd_has_used_it(
+    data: EtcdDirectory, linked: str
+) -> None:
+    (data.path.parent / "ssd").mkdir()
+    (data.path / linked).parent.mkdir(exist_ok=True)
+    (data.path / linked).symlink_to(data.path.parent / "ssd")
+    assert data.look(running=False).data is Data.ABSENT
+
+    data.stamp("start.stamp", MINE)
+
+    with pytest.raises(Unavailable, match="mount that disk"):
+        data.look(running=False)
+
+
 @needs_mount
-def test_a_disk_for_the_member_alone_is_refused(tmp_path: Path) -> None:
-    with small_disk(tmp_path / "member", "1m"), pytest.raises(Unavailable, match="have it hold all of"):
+@pytest.mark.parametrize("place", ["member", "member/wal"])
+def test_a_disk_for_the_member_alone_is_refused(tmp_path: Path, place: str) -> None:
+    (tmp_path / place).parent.mkdir(exist_ok=True)
+    with small_disk(tmp_path / place, "1m"), pytest.raises(Unavailable, match="have it hold all of"):
         EtcdDirectory(tmp_path).open()

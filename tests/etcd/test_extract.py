@@ -208,6 +208,19 @@ async def test_old_segments_of_the_log_are_neither_needed_nor_in_the_way(bench: 
     assert "late" in await bench.holds(extracted.db)
 
 
+async def test_a_log_goes_on_from_its_own_database_when_etcds_snapshots_and_old_segments_are_gone(each: Bench) -> None:
+    member = await segmented(each)
+    whole = await each.extract(member)
+    shutil.copy(whole.db, member / "snap" / "db")
+    appended(member, b"")
+    for path in (*wal.segments(member / "wal")[:-1], *member.glob("snap/*.snap")):
+        path.unlink()
+
+    extracted = await each.extract(member)
+
+    assert (extracted.how, extracted.kept_index) == (How.WHOLE, whole.kept_index + 1)
+
+
 async def test_when_etcds_newest_snapshot_is_broken_an_older_one_and_the_whole_log_do(bench: Bench) -> None:
     member = await segmented(bench)
     log = wal.read(member / "wal")
@@ -338,6 +351,8 @@ async def test_what_nobody_has_followed_is_not_applied_to_the_database_that_was_
 
     assert await each.holds(extracted.db) == truth
     assert extracted.dropped is None
+    _, found = Holdings(member).look(running=False, whole=True)
+    assert (found.log.last_term, found.log.last_index) == (told.term, told.consistent_index)
 
 
 @pytest.mark.parametrize("lost", ["emptied", "made anew", "of before", "deleted", "deleted with its directory"])

@@ -168,6 +168,18 @@ def test_a_received_snapshot_replaces_the_log_it_is_ahead_of(tmp_path: Path) -> 
     assert (continued.snapshot_index, continued.snapshot_term) == (500, 4)
 
 
+def test_a_received_snapshot_stands_while_the_next_one_is_not_committed(tmp_path: Path) -> None:
+    writer = Writer()
+    writer.entry(2, 1)
+    writer.mark(50, 2)
+    writer.state(2, 0, 50)
+    writer.mark(200, 2)
+
+    log = agreed(writer.save(tmp_path))
+
+    assert (log.last_index, log.damage) == (50, "")
+
+
 def test_a_mark_of_ones_own_snapshot_changes_nothing(tmp_path: Path) -> None:
     writer = Writer()
     for index in range(1, 11):

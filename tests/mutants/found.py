@@ -610,7 +610,7 @@ FOUND = (
     mutant(
         "found: a log is given up for being newer than the spare",
         "eco/etcd/extract.py",
-        "if self.is_spare or log.snapshot_index > self.database.consistent_index:",
+        "if self.is_spare or log.snapshot_index > held or since == held > 0:",
         "if False:",
         "tests/etcd/test_extract.py::test_a_log_goes_on_from_a_database_that_is_older_than_all_snapshots_that_etcd_has_kept",
     ),
@@ -624,8 +624,8 @@ FOUND = (
     mutant(
         "found: a link to a late disk counts as wiped",
         "eco/etcd/holdings.py",
-        "if path.is_symlink() and not path.exists():",
-        "if False:",
+        "if path.is_symlink() and (not path.exists() or",
+        "if path.is_symlink() and (False or",
         "tests/etcd/test_datadir.py::test_what_is_linked_to_a_disk_that_is_not_there_is_not_lost",
     ),
     mutant(
@@ -654,6 +654,6 @@ FOUND = (
         "eco/agent/restoring.py",
         "if own.how is not How.RAW or own.kept_index >= own.last_index:",
         "if True:",
-        "tests/agent/test_agent_restoring_for_real.py::test_a_log_whose_database_is_too_old_for_it_goes_on_from_a_snapshot",
+        "tests/agent/test_agent_restoring_for_real.py::test_a_log_whose_database_is_too_old_or_unreadable_goes_on_from_a_snapshot",
     ),
 )

@@ -30,6 +30,7 @@ from tests.sim.stories import (
     order,
     played,
     told,
+    wipe,
 )
 
 if TYPE_CHECKING:
@@ -318,6 +319,22 @@ def test_an_owner_object_that_is_lost_in_an_outage_is_written_again_by_a_survivo
         await stage.until(healthy("a"), WELL, "recovered")
 
     assert generations(told("abc", story)) == [1, 2]
+
+
+def test_an_owner_object_that_is_lost_with_every_disk_is_written_again_at_a_persons_word() -> None:
+    async def story(stage: Stage) -> None:
+        await stage.until(lambda _: bool(stage.snapshots), WELL, "backed up")
+        del stage.store.objects["k/cluster.json"]
+        for machine in stage.machines.values():
+            wipe(machine)
+        await stage.for_seconds(LONG)
+        assert "the store has lost cluster.json" in stage.scene()
+
+        await order(stage, 2)
+
+        await stage.until(healthy("abc"), WELL, "recovered")
+
+    assert generations(told("abc", story, loses=True)) == [1, 2]
 
 
 # ---------------------------------------------------------------- everybody on record was replaced since the copy

@@ -12,6 +12,7 @@ from eco.cli.asking import post
 from eco.cli.recover.prospect import blindness, forgotten, frozen_view, newest_held, serving
 from eco.cli.snapshot.choosing import named
 from eco.core import survivors
+from eco.core.model import Holding
 from eco.core.seeding import listed
 from eco.core.sight import Known, Unknown
 from eco.core.view import LOST, Evidence, View
@@ -50,7 +51,7 @@ def request(o: Observation, wish: Wish) -> RecoverRequest:
     if lacks and wish:
         raise Refused(f"{lacks}: it is given back first, by `eco recover --yes` without another flag")
     if view.charter is None and not wish and not lacks:
-        raise Refused("no generation was ever founded: the agents wait for a birth, and there is nothing to recover")
+        raise Refused(_unfounded(view))
     lived, useless = view.charter is not None, not (wish.lost or wish.birth_without or wish.accept_data_loss)
     if lived and useless and isinstance(o.archive, Known) and survivors.best(frozen_view(o)) is None:
         remedy = "--accept-data-loss begins an empty cluster in its place"
@@ -164,3 +165,13 @@ def _person() -> str:
 
 def _now() -> str:
     return datetime.now(UTC).isoformat(timespec="milliseconds")
+
+
+def _unfounded(view: View) -> str:
+    """Why there is no recovery without a charter."""
+    holders = sorted(r.name for r in view.reports.values() if r.holding not in {Holding.EMPTY, Holding.LATE})
+    if not holders:
+        return "no generation was ever founded: the agents wait for a birth, and there is nothing to recover"
+    unknown = f"the data of {listed(holders)} is of a cluster that has not served under eco yet, and was not registered"
+    force = "stop eco on the node with the longest log, run `etcd --force-new-cluster` on its data until that serves"
+    return f"{unknown}; if its majority is lost for good, {force}, and start eco again, with the others empty"
