@@ -317,7 +317,8 @@ def waiting_for_quorum(view: View, memory: Memory, policy: Policy) -> str:
     voters = [v for v in (view.voter_sets or ((),))[-1] if v.name != view.o.me and not view.alive(v)]
     awaited = [v.name for v in voters]
     reason = unusable(view, policy)
-    whom = f"awaiting {listed(sorted(awaited))}" if awaited else "nobody is missing: it may be an election"
+    nobody = "nobody else is missing" if reason else "nobody is missing: it may be an election"
+    whom = f"awaiting {listed(sorted(awaited))}" if awaited else nobody
     since = memory.leaderless_since
     if awaited and since is not None and view.o.now - since >= policy.unhealthy_member_ttl:
         whom = f"{whom}; to go on without, ask eco recover"

@@ -16,7 +16,7 @@ from eco.errors import Corrupt
 from eco.snapshots.stages import in_thread
 
 if TYPE_CHECKING:
-    from collections.abc import AsyncGenerator
+    from collections.abc import AsyncGenerator, Callable
 
     from eco.snapshots.sealing import Chunks
 
@@ -25,6 +25,9 @@ BLOCK = 1 << 20
 
 _ENOUGH = 2 * BLOCK + (1 << 18)
 """Bytes of input that give a block: zstd and gzip make nothing longer by more than a hundredth."""
+
+_AT_ONCE = 16
+"""Blocks that are unpacked between two chances to give up."""
 
 _LEVEL = 1
 _LARGEST_WINDOW = 1 << 23
@@ -102,22 +105,36 @@ class _Inlet:
         return self._here.startswith(magic)
 
 
-async def unpacked(chunks: AsyncGenerator[bytes]) -> AsyncGenerator[bytes]:
-    """What the chunks of a zstd, gzip or plain file unpack to, in blocks, by its first bytes. Raises `Corrupt`."""
+async def unpack(chunks: AsyncGenerator[bytes], take: Callable[[bytes], None]) -> None:
+    """Have `take` what the chunks of a zstd, gzip or plain file unpack to, in blocks, by its first bytes.
+
+    It is called in the thread that unpacks, while the block is in the processor's cache. Raises `Corrupt`.
+    """
     inlet = _Inlet()
     reader: _Reader | None = None
+
+    def some() -> bool:
+        """Unpack a few blocks; whether there may be more before the next chunk."""
+        nonlocal reader
+        for _ in range(_AT_ONCE):
+            if not inlet.ended and len(inlet) <= _ENOUGH:
+                return False
+            reader = reader or _reader(inlet)
+            if not (block := _block(reader)):
+                if inlet.ended:
+                    return False
+                raise Corrupt("something lies behind its end")
+            take(block)
+        return True
+
     async with aclosing(chunks):
         async for chunk in chunks:
             inlet.add(chunk)
-            while len(inlet) > _ENOUGH:
-                reader = reader or _reader(inlet)
-                if not (block := await in_thread(_block, reader)):
-                    raise Corrupt("something lies behind its end")
-                yield block
+            while len(inlet) > _ENOUGH and await in_thread(some):
+                pass
     inlet.ended = True
-    reader = reader or _reader(inlet)
-    while block := await in_thread(_block, reader):
-        yield block
+    while await in_thread(some):
+        pass
 
 
 def _reader(inlet: _Inlet) -> _Reader:

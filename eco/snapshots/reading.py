@@ -13,13 +13,15 @@ import logging
 import os
 import shutil
 import sys
+from collections import deque
+from concurrent.futures import Future, ThreadPoolExecutor
 from contextlib import ExitStack, aclosing, contextmanager
 from typing import TYPE_CHECKING, BinaryIO
 
 from eco.errors import Corrupt, Refused, Unavailable
 from eco.etcd import bolt
 from eco.etcd.durable import explained
-from eco.snapshots.packing import Stored, unpacked
+from eco.snapshots.packing import Stored, unpack
 from eco.snapshots.stages import ahead, in_thread, staged
 from eco.snapshots.trailer import Trailer
 
@@ -31,6 +33,9 @@ if TYPE_CHECKING:
     from eco.snapshots.sealing import Chunks
 
 log = logging.getLogger(__name__)
+
+BEHIND = 4
+"""Blocks that may wait to be written."""
 
 
 async def fetch(
@@ -46,35 +51,42 @@ async def fetch(
     the file then.
     """
     with _created(into, max(snapshot.raw_size, snapshot.stored_size)) as file:
-        async with aclosing(_Reading(snapshot, progress, opening).database(chunks)) as blocks:
-            async for block in blocks:
-                await in_thread(_write, into, file, block)
+        writer = _Writer(into, file)
+        try:
+            await _Reading(snapshot, progress, opening, writer.write).database(chunks)
+            await in_thread(writer.wait)
+        finally:
+            await in_thread(writer.close)
         await in_thread(_agree, snapshot, into)
 
 
 class _Reading:
     """One snapshot's object while it is unpacked and compared with its manifest."""
 
-    def __init__(self, snapshot: Snapshot, progress: Callable[[float], None], opening: Chunks | None) -> None:
+    def __init__(
+        self,
+        snapshot: Snapshot,
+        progress: Callable[[float], None],
+        opening: Chunks | None,
+        write: Callable[[bytes], None],
+    ) -> None:
         self._snapshot = snapshot
+        self._write = write
         self._opening = opening
         self._progress = progress
         self._stored = Stored()
         self._raw = Trailer()
 
-    async def database(self, chunks: AsyncGenerator[bytes]) -> AsyncGenerator[bytes]:
-        """The database without trailing hash, in blocks; the end comes only when all agrees."""
-        raw = ahead(unpacked(self._opened(self._counted(staged(chunks, self._stored.feed)))))
-        async with aclosing(staged(raw, self._within)) as blocks:
-            async for block in blocks:
-                yield block
+    async def database(self, chunks: AsyncGenerator[bytes]) -> None:
+        """Write the database without trailing hash, in blocks; it returns only when all agrees."""
+        await unpack(ahead(self._opened(self._counted(staged(chunks, self._stored.feed)))), self._take)
         _expect("stored bytes", self._stored.size, self._snapshot.stored_size)
         if self._snapshot.original:
-            yield self._raw.finish(required=False)
+            await in_thread(self._write, self._raw.finish(required=False))
             return
         _expect("stored SHA-256", self._stored.sha256, self._snapshot.stored_sha256)
         _expect("bytes", self._raw.size, self._snapshot.raw_size)
-        yield self._raw.finish()
+        await in_thread(self._write, self._raw.finish())
         _expect("SHA-256", self._raw.sha256, self._snapshot.raw_sha256)
 
     async def _counted(self, chunks: AsyncGenerator[bytes]) -> AsyncGenerator[bytes]:
@@ -91,11 +103,36 @@ class _Reading:
         if self._opening:
             yield await in_thread(self._opening.finish)
 
-    def _within(self, block: bytes) -> bytes:
+    def _take(self, block: bytes) -> None:
         database = self._raw.feed(block)
         if not self._snapshot.original and self._raw.size > self._snapshot.raw_size:
             raise Corrupt(f"it unpacks to more than the {self._snapshot.raw_size} bytes that its manifest says")
-        return database
+        self._write(database)
+
+
+class _Writer:
+    """Writes blocks in a thread of its own, a few behind: the loop is too slow a go-between for every mebibyte.
+
+    Its methods block, and raise what an earlier block has failed with.
+    """
+
+    def __init__(self, path: Path, file: BinaryIO) -> None:
+        self._to = path, file
+        self._thread = ThreadPoolExecutor(1, "writing")
+        self._begun: deque[Future[None]] = deque()
+
+    def write(self, block: bytes) -> None:
+        self._begun.append(self._thread.submit(_write, *self._to, block))
+        self.wait(BEHIND)
+
+    def wait(self, left: int = 0) -> None:
+        """Until no more than so many blocks are left to be written."""
+        while len(self._begun) > left:
+            self._begun.popleft().result()
+
+    def close(self) -> None:
+        """Return when nothing writes any more."""
+        self._thread.shutdown(cancel_futures=True)
 
 
 def _write(path: Path, file: BinaryIO, block: bytes) -> None:

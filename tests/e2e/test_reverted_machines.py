@@ -178,7 +178,6 @@ def test_a_cluster_that_was_forced_on_a_member_of_an_old_term_is_not_outranked_b
     power_off([a])
     for node in (b, c) * 5:
         lead(fleet, node)
-    c.etcd.put("abandoned", "1")
     c.ask("snapshot")
     destroy([b, c])
     forced = subprocess.Popen(

@@ -128,3 +128,21 @@ def test_how_far_it_had_come_is_not_covered_up() -> None:
         await stage.until(founded(2), WELL, "registered anew")
 
     told("abc", story, snapshots_every=100 * OFTEN)
+
+
+def test_a_snapshot_of_a_later_term_tells_of_a_setback_that_writes_have_covered_up() -> None:
+    async def story(stage: Stage) -> None:
+        before = await power_cycled(stage)
+        await elected(stage, 4)
+        await stage.for_seconds(2 * OFTEN)
+        (cluster,) = stage.clusters.values()
+        reached = cluster.committed.index
+
+        stage.store.down = "503"
+        await power_cycled(stage, before)
+        await stage.until(lambda _: cluster.committed.index > reached + 10, 20 * OFTEN, "it has written more since")
+        stage.store.recover()
+
+        await stage.until(founded(2), WELL, "registered anew")
+
+    told("abc", story, snapshots_every=OFTEN)

@@ -661,12 +661,15 @@ def test_a_log_whose_tail_is_dropped_does_not_prove_that_nothing_is_lost() -> No
         await stage.for_seconds(5)
         behind.lose_power()
         await stage.for_seconds(0.1)
-        ends = behind.volume.files.log.index
         await stage.until(
-            lambda _: cluster.committed.index > ends and holds(torn, cluster.committed), WELL, "a write", every=INSTANT
+            lambda _: holds(torn, cluster.committed) and not holds(behind, cluster.committed),
+            WELL,
+            "a write",
+            every=INSTANT,
         )
         first.lose_power()
         torn.lose_power()
+        assert torn.volume.files is not None
         torn.volume.files.torn = True
         behind.move("behind.2")
         torn.move("torn.2")

@@ -12,7 +12,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from eco.errors import Corrupt
-from eco.snapshots.packing import BLOCK, Packing, unpacked
+from eco.snapshots.packing import BLOCK, Packing, unpack
 from tests.snapshots.conftest import pieces
 
 if TYPE_CHECKING:
@@ -27,7 +27,9 @@ def packed(raw: bytes) -> bytes:
 
 
 async def whole(data: bytes, size: int) -> bytes:
-    return b"".join([block async for block in unpacked(pieces(data, size))])
+    blocks: list[bytes] = []
+    await unpack(pieces(data, size), blocks.append)
+    return b"".join(blocks)
 
 
 KINDS = pytest.mark.parametrize("pack", [packed, gzip.compress, bytes], ids=["zstd", "gzip", "plain"])
@@ -56,12 +58,13 @@ def noise() -> bytes:
 async def test_a_bomb_is_unpacked_a_block_at_a_time(pack: Callable[[bytes], bytes]) -> None:
     bomb = pack(bytes(1 << 26))
     assert len(bomb) < 1 << 17
+    sizes: list[int] = []
     tracemalloc.start()
-    async for block in unpacked(pieces(bomb, BLOCK)):
-        assert len(block) <= BLOCK
+    await unpack(pieces(bomb, BLOCK), lambda block: sizes.append(len(block)))
     _, peak = tracemalloc.get_traced_memory()
     tracemalloc.stop()
     assert peak < 8 * BLOCK
+    assert sizes == [BLOCK] * 64
 
 
 @pytest.mark.parametrize(

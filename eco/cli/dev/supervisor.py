@@ -68,6 +68,11 @@ class Supervisor:
                 said = [await self._add(next(iter(order.nodes), None))]
             case _:
                 said = await asyncio.gather(*(self._hurt(keeper, order) for keeper in self._named(order)))
+        if order.do is Verb.TERMINATE:
+            listing = self.home.listing()
+            said[-1] += (
+                f"; {len(listing.instances)} of {listing.desired} wanted nodes are left: `eco dev add` gives another"
+            )
         for each in said:
             self._tell(each)
         return {"said": "\n".join(said)}
@@ -131,10 +136,8 @@ class Supervisor:
     async def _terminate(self, keeper: Keeper) -> str:
         said = await keeper.terminate()
         del self.keepers[keeper.name]
-        listing = self.home.listing().without(keeper.name)
-        group.write(self.home.group_file, listing)
-        left = f"{len(listing.instances)} of {listing.desired} wanted nodes are left"
-        return f"{said}; {left}: `eco dev add` gives another"
+        group.write(self.home.group_file, self.home.listing().without(keeper.name))
+        return said
 
     def _named(self, order: Order) -> list[Keeper]:
         if absent := [name for name in order.nodes if name not in self.keepers]:
