@@ -63,7 +63,8 @@ def omitted(registry: Sight[RegistryView], group: Sight[Group]) -> tuple[Instanc
     rosters = registry.value.rosters
     confirmed = [roster.seq for roster in rosters if roster.confirmed]
     voters = {voter.name for roster in rosters if confirmed and roster.seq >= confirmed[-1] for voter in roster.voters}
-    homes = (home for home in _unlisted(registry.value, group.value) if home.name not in group.value.gone)
+    gone = () if group.value.operated else group.value.gone
+    homes = (home for home in _unlisted(registry.value, group.value) if home.name not in gone)
     return tuple(home for home in homes if home.name in voters or not confirmed)
 
 

@@ -33,8 +33,9 @@ def suffered(view: View, memory: Memory) -> Loss | None:
     now, lack = mine.mine, memory.lack
     began_short = lack.index if lack.most and lack.generation == charter.number else 0
     reached = max(_reached(view, charter.number), began_short)
-    outranked = view.o.upkeep.passed[0] == charter.number and view.o.upkeep.passed_term > now.term
-    if reached <= now.raft_index and not (began_short or outranked):  # it may have written more since
+    later = [index for term, index in _ends(view, charter.number) if term > now.term]
+    reached = max([reached, *later])
+    if reached <= now.raft_index and not (began_short or later):  # it may have written more since
         return None
     went = f"the cluster had come to raft index {reached}, and went on from an earlier one: its disks were set back"
     says = f"{went}; what was written after revision {now.revision}, or before, may not be there any more"
@@ -54,6 +55,15 @@ def _reached(view: View, generation: int) -> int:
     """The highest raft index of this generation that the leader's sign of life and the snapshots tell of."""
     number, passed = view.o.upkeep.passed
     return max(view.beaten(generation), passed if number == generation else 0)
+
+
+def _ends(view: View, generation: int) -> list[tuple[int, int]]:
+    """Term and index at which the best snapshot of this generation and its logs that were set aside end. In one
+    history none is of a later term than the leader; a recovery would take it for the best."""
+    asides = [*(view.disk.aside if view.disk else ()), *(s for report in view.reports.values() for s in report.aside)]
+    ends = [(s.last_term, s.last_index) for s in asides if s.generation == generation and not s.damage]
+    number, passed = view.o.upkeep.passed
+    return [*ends, (view.o.upkeep.passed_term, passed)] if number == generation else ends
 
 
 def doubt(view: View) -> str:

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING
 from eco.core import reseeding as recovery
 from eco.core import setback
 from eco.core.apart import BARE
-from eco.core.claims import OTHER_DATA, holds_another
+from eco.core.claims import OTHER_DATA, UNLISTED, holds_another
 from eco.core.decision import Memory
 from eco.core.forgetting import outvoted
 from eco.core.model import Data, Exit, Holding, Medium, Presence, Running, Stopped, Verdict
@@ -330,6 +330,8 @@ def waiting_for_quorum(view: View, memory: Memory, policy: Policy) -> str:
     for voter in voters:
         if volumes := view.group.kept.get(voter.name) if view.group else None:
             whom = f"{whom}; {voter.name} has ended without its {listed([*volumes])}, which {_outlived(view, voter)}"
+    if view.group is not None and (unlisted := [name for name in sorted(view.reports) if view.presence(name) is None]):
+        whom = f"{whom}; {unlisted[0]} ({UNLISTED})"
     if view.bare:
         whom = f"{whom}; {BARE}"
     if view.guest:

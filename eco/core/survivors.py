@@ -153,7 +153,7 @@ def ruins(view: View) -> list[str]:
 def no_source(view: View) -> str:
     """The sentence that says that there is no best data. What cannot be read is left to a person: no order ends it."""
     ruined = ruins(view)
-    way_out = f"; to give up the unreadable data of {listed(ruined)}, move `member` out of the data directory there"
+    way_out = f"; to give up the unreadable data of {listed(ruined)}, stop eco there and move the data directory away"
     return f"nothing is left that the cluster could be restored from{way_out if ruined else ''}"
 
 

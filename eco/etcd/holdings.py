@@ -71,10 +71,10 @@ class Holdings:
             return self._path.is_dir() and (not (self._path / "wal").exists() or self._is_unbegun())
 
     def _is_unbegun(self) -> bool:
-        """Whether the log says whose it is, and no more. Started on that, a founder would know of no voter, for ever:
-        they are its first entries."""
+        """Whether the log ends before its first HardState. Started on that, a founder would know of no voter, for ever:
+        they are its first entries, of term 1, which that commits."""
         log = self._found.log
-        bare = log.member_id and not (log.damage or log.term or log.last_index or log.snapshot_index)
+        bare = log.member_id and not (log.damage or log.term or log.last_term > 1 or log.snapshot_index)
         return bool(bare) and not self._has_lived()
 
     def look(self, *, running: bool, whole: bool) -> tuple[Data, Findings]:
@@ -109,12 +109,12 @@ class Holdings:
             return 0
 
     def check_links(self, *, used: bool) -> None:
-        """What lies on another disk, which is not there, is not known to be lost. Once etcd has `used` it, an empty
-        directory may be its mount point. Raises `Unavailable`."""
+        """What lies on another disk, which is not there, is not known to be lost. Once etcd has `used` it, a
+        directory without its files may be its mount point. Raises `Unavailable`."""
         for path in (self._path, self._path / "wal", self._database.parent, self._database):
             with explained(path):
-                if path.is_symlink() and (not path.exists() or (used and path.is_dir() and not any(path.iterdir()))):
-                    lacks = f"{path} is a link to {path.readlink()}, where nothing is"
+                if path.is_symlink() and (not path.exists() or (used and path.is_dir() and _is_bare(path))):
+                    lacks = f"{path} is a link to {path.readlink()}, where nothing of etcd is"
                     raise Unavailable(f"{lacks}: mount that disk; or remove the link, if it is lost")
 
     def _has_lived(self) -> bool:
@@ -122,10 +122,13 @@ class Holdings:
 
         etcd makes the database before the log: when it is killed in its very first moments, the
         one is there without the other, and nothing is lost. The first applied entry writes the
-        key below, and a database so young is small.
+        key below, and of one that does not open its size tells: one so young is small.
         """
         if not self._database.exists():
             return False
+        with suppress(Corrupt):
+            read = bolt.read(self._database)
+            return read.consistent_index > 0 or read.revision > 1
         return self._database.stat().st_size > _YOUNGEST_DATABASE or b"consistent_index" in self._database.read_bytes()
 
     def _judged(self, state: object, log: wal.Log) -> Findings:
@@ -169,6 +172,10 @@ class Holdings:
         if not index or self._database.with_name(f"{index:016x}{SENT}").exists():
             return ""
         return f"the database is missing, empty or another's, and the log may lack what came up to entry {index}"
+
+
+def _is_bare(directory: Path) -> bool:
+    return not any(any(directory.glob(pattern)) for pattern in ("*.wal", "wal/*.wal", "db", DATABASE))
 
 
 def is_locked(database: Path) -> bool:

@@ -41,7 +41,7 @@ def brought(certificate: Path | None, key: Path | None, authority: Path | None) 
     vouches for itself, and whom this machine trusts is trusted, too. Raises as `client`."""
     trusted = authority or certificate
     try:
-        context = client(certificate, trusted.read_text() if trusted else "", key)
+        context = client(certificate, trusted.read_text("ascii", "ignore") if trusted else "", key)
     except OSError as fault:
         raise Unavailable(f"{trusted} cannot be read: {fault.strerror}") from fault
     if authority is None:
@@ -56,5 +56,7 @@ def _equip(context: ssl.SSLContext, leaf: Path | None, authorities: str, key: Pa
             context.load_cert_chain(leaf, key)
     except ssl.SSLError as fault:
         raise Corrupt(f"{leaf or 'the authority'} is no certificate with its key: {fault.reason}") from fault
+    except ValueError as fault:
+        raise Corrupt("the authority's file holds no certificate") from fault
     except OSError as fault:
         raise Unavailable(f"{leaf} cannot be read: {fault.strerror}") from fault

@@ -7,8 +7,10 @@ from typing import TYPE_CHECKING
 
 from eco.etcd import wal
 from tests.agent.log import write_log
+from tests.agent.world import write
 from tests.e2e.patience import eventually, throughout
 from tests.e2e.recovery import QUICK, power_off
+from tests.etcd.bbolt import File, inline
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -113,9 +115,13 @@ def test_a_founder_whose_first_entries_never_reached_the_disk_is_born_all_the_sa
     eventually(lambda: all((node.data / "member/wal").exists() for node in fleet.nodes.values()), 30, "logs are made")
     power_off(fleet.nodes.values())
 
+    file = File()
+    file.put_root({b"meta": inline()})
+    unused = file.raw()
     for node in fleet.nodes.values():
         log = wal.read(node.data / "member/wal")
         shutil.rmtree(node.data / "member")
+        write(node.data / "member/snap/db", unused.ljust(16 << 20, b"\0"))  # as long as etcd 3.6 makes it at once
         write_log(node.data / "member/wal", log.member_id, log.cluster_id, begun=False)
     fleet.extra = QUICK
     for node in fleet.nodes.values():

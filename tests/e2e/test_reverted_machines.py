@@ -167,8 +167,9 @@ def test_images_of_before_two_were_replaced_do_not_elect_each_other(new_fleet: C
 
 
 @pytest.mark.long
-def test_a_cluster_that_was_forced_on_a_member_of_an_old_term_is_not_outranked_by_old_snapshots(
-    new_fleet: Callable[..., Fleet],
+@pytest.mark.parametrize("left", ["a snapshot", "a log"])
+def test_a_cluster_that_was_forced_on_a_member_of_an_old_term_is_not_outranked_by_what_it_left_behind(
+    new_fleet: Callable[..., Fleet], left: str
 ) -> None:
     fleet = new_fleet(extra=QUICK | {"unhealthy-member-ttl": "180s"})
     a, b, c = fleet.nodes.values()
@@ -178,8 +179,10 @@ def test_a_cluster_that_was_forced_on_a_member_of_an_old_term_is_not_outranked_b
     power_off([a])
     for node in (b, c) * 5:
         lead(fleet, node)
-    c.ask("snapshot")
-    destroy([b, c])
+    if left == "a snapshot":
+        c.ask("snapshot")
+    power_off([b, c])
+    destroy([b, c] if left == "a snapshot" else [c])
     forced = subprocess.Popen(
         [etcd_binary(), *flags("a", a.address, a.data), "--force-new-cluster"], stderr=subprocess.DEVNULL
     )

@@ -551,6 +551,7 @@ def test_what_is_linked_to_a_bare_mount_point_is_not_lost_once_etcd_has_used_it(
     data: EtcdDirectory, linked: str
 ) -> None:
     (data.path.parent / "ssd").mkdir()
+    (data.path.parent / "ssd" / "NOT_MOUNTED").touch()
     (data.path / linked).parent.mkdir(exist_ok=True)
     (data.path / linked).symlink_to(data.path.parent / "ssd")
     assert data.look(running=False).data is Data.ABSENT

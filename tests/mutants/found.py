@@ -666,8 +666,8 @@ FOUND = (
     mutant(
         "found: a snapshot of a later term tells of no setback",
         "eco/core/setback.py",
-        "view.o.upkeep.passed_term > now.term",
-        "False",
+        "if term > now.term]",
+        "if False]",
         "tests/sim/test_set_back.py::test_a_snapshot_of_a_later_term_tells_of_a_setback_that_writes_have_covered_up",
     ),
     mutant(

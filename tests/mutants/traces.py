@@ -441,7 +441,7 @@ TRACES = (
     mutant(
         "set back: disks of an earlier state go on under their number",
         "eco/core/setback.py",
-        "if reached <= now.raft_index and not (began_short or outranked):",
+        "if reached <= now.raft_index and not (began_short or later):",
         "if True:",
         f"{SET_BACK}what_was_given_up_does_not_come_back",
     ),

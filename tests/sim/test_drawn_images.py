@@ -144,6 +144,7 @@ def test_who_boots_as_others_stop_waiting_does_not_join_them_with_what_they_gave
     """a and b are from images of ten minutes ago, and go on without c after five minutes."""
 
     async def story(stage: Stage) -> None:
+        await stage.until(lambda _: stage.judge.acknowledged > 3, WELL, "written to")
         before = await power_cycled(stage)
         await stage.for_seconds(2 * OFTEN)
         off(stage)

@@ -69,6 +69,16 @@ def test_an_authority_that_a_wrong_clock_made_is_good_when_the_clock_is_right(tm
     assert identity(here.getpeercert()) == B
 
 
+def test_a_brought_authority_may_have_any_comment_and_must_have_a_certificate(tmp_path: Path) -> None:
+    file = tmp_path / "ca.crt"
+    file.write_text(f"# München\n{an_authority().certificate}", "utf-8")
+    assert contexts.brought(None, None, file).cert_store_stats()["x509_ca"] == 1
+
+    file.write_text("")
+    with pytest.raises(Corrupt):
+        contexts.brought(None, None, file)
+
+
 def test_a_caller_without_certificate_is_let_in_as_nobody(tmp_path: Path) -> None:
     authority = an_authority()
     (tmp_path / "b.pem").write_bytes(a_leaf(authority).file)
