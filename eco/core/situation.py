@@ -330,8 +330,7 @@ def waiting_for_quorum(view: View, memory: Memory, policy: Policy) -> str:
     for voter in voters:
         if volumes := view.group.kept.get(voter.name) if view.group else None:
             whom = f"{whom}; {voter.name} has ended without its {listed([*volumes])}, which {_outlived(view, voter)}"
-    if view.group is not None and (unlisted := [name for name in sorted(view.reports) if view.presence(name) is None]):
-        whom = f"{whom}; {unlisted[0]} ({UNLISTED})"
+    whom += "".join(f"; {name} ({UNLISTED})" for name in sorted(view.reports) if view.group and not view.presence(name))
     if view.bare:
         whom = f"{whom}; {BARE}"
     if view.guest:

@@ -444,8 +444,8 @@ class Registry:
         held = await self._read(Owner, _OWNER)
         if held is None and charters:
             raise Refused(
-                f"the registry has charters and no {_OWNER} any more; a member that has it in its stamp repairs it; where "
-                "no disk and no snapshot is left, delete this cluster's directory in the store"
+                f"the registry has charters and no {_OWNER} any more; a member that has it in its stamp repairs it; "
+                "where no disk and no snapshot is left, delete this cluster's directory in the store"
             )
         if held is None:
             held = await self._settle(self._owner(self._drawn() + self._drawn(), owner))
