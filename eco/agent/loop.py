@@ -31,11 +31,11 @@ from eco.core.view import view_of
 from eco.errors import Corrupt, Refused, Unavailable
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
+    from collections.abc import Awaitable, Callable
 
     from eco.agent.journal import Journal
     from eco.agent.world import World
-    from eco.core.model import Instance
+    from eco.core.model import Disk, Instance
     from eco.core.policy import Policy
 
 log = logging.getLogger(__name__)
@@ -143,8 +143,9 @@ class Loop:
 
     async def _live(self, tasks: asyncio.TaskGroup) -> None:
         watch = watch_provider(self.world, self.looker, self._regrouped)
-        chores = (watch, self.pulse.run(), self._hurry(), self.herald.run(), self._campaign())
-        beside = [tasks.create_task(work) for work in chores]
+        beside = [tasks.create_task(work) for work in (watch, self.pulse.run(), self._hurry(), self.herald.run())]
+        if self.world.campaign is not None:
+            beside.append(tasks.create_task(self._campaign(self.world.campaign)))
         try:
             while not await self._turn(tasks):
                 await self._pause()
@@ -162,12 +163,12 @@ class Loop:
         await self._hurried.wait()
         await self.world.child.stop(HURRY)
 
-    async def _campaign(self) -> None:
+    async def _campaign(self, campaign: Callable[[Instance, Disk], Awaitable[None]]) -> None:
         while True:
             o = await self._started.get()
-            if self.world.campaign and o.instance and isinstance(o.disk, Known):
+            if o.instance and isinstance(o.disk, Known):
                 with suppress(Unavailable, Corrupt):  # it stands by itself, a moment later
-                    await self.world.campaign(o.instance, o.disk.value)
+                    await campaign(o.instance, o.disk.value)
 
     def _regrouped(self) -> None:
         self.noted(self.looker.known)
@@ -294,7 +295,8 @@ class Loop:
             self.herald.tell(kind, f"{decision.step.because}: {result}")
             self._failures = 0
             self.has_news()  # somebody may await just this, and looks seldom by now
-            self._alarmed |= isinstance(decision.step, Found | Swap)  # etcd's start awaits nothing else
+            founded = isinstance(decision.step, Found) and decision.step.restored
+            self._alarmed |= founded or isinstance(decision.step, Swap)  # all else is ready for etcd's start
             if isinstance(decision.step, Start):
                 self._started.put_nowait(o)
             return f"done: {result}"

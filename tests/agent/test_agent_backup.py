@@ -740,7 +740,10 @@ async def test_a_final_one_that_holds_nothing_new_is_left_out(stage: Stage) -> N
 
 
 async def test_a_learner_that_has_got_no_database_yet_leaves_no_final_one(stage: Stage) -> None:
-    said = await stage.backups.final(stage.look(), left(stage, 0, 0))
+    try:
+        said = await stage.backups.final(stage.look(), left(stage, 0, 0))
+    except Corrupt as fault:
+        pytest.fail(f"it was begun: {fault}")
 
     assert "has applied nothing" in said
     assert await stage.taken() == []

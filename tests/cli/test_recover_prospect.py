@@ -185,6 +185,15 @@ def test_where_nothing_is_left_the_flag_for_an_empty_cluster_is_told() -> None:
     assert [remedy.partition(":")[0] for remedy in seen.remedies] == ["--accept-data-loss"]
 
 
+def test_a_holder_of_the_best_data_that_is_not_listed_is_in_the_way() -> None:
+    a, b = (report(name, holding=Holding.EMPTY, incarnation="new") for name in "ab")
+    o = look(a=a, b=b, c=report("c"))
+
+    seen, _ = considered(replace(o, group=Known(Group((Instance("a", "a"), Instance("b", "b")), 2, operated=True))))
+
+    assert seen.obstacle.startswith("c holds the best data; it answers, and the provider does not list it")
+
+
 def test_every_set_that_may_be_in_force_is_shown() -> None:
     grown = (*VOTERS, Voter("d", "4", ("http://d:2380",), "id", "d"))
     o = look(a=report("a"))

@@ -115,7 +115,11 @@ def _obstacle(view: View, source: DataSet | Snapshot | None, policy: Policy) -> 
     if view.charter is None or (source is None and view.may_begin_empty and not survivors.ruins(view)):
         return survivors.unusable(view, survivors.ordered(view)) or seeding.obstacle_to_birth(view, PATIENT, policy)
     obstacle = claims.obstacle_to_claim(view, PATIENT, policy)
-    return obstacle or ("" if source is not None else survivors.no_source(view))
+    if obstacle or source is None:
+        return obstacle or survivors.no_source(view)
+    if isinstance(source, DataSet) and view.presence(source.holder) is None:
+        return f"{source.holder} holds the best data; {claims.UNLISTED}"
+    return ""
 
 
 def forgotten(view: View) -> str:
