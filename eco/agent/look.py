@@ -23,6 +23,7 @@ from eco.core.model import (
     Data,
     Disk,
     Group,
+    Holding,
     Instance,
     Observation,
     RegistryView,
@@ -132,7 +133,7 @@ class Looker:
         theirs = NOT_SERVED if serves else await self._theirs(peers, known, deadline)
         served = serves or isinstance(theirs, Known)
         if not served and (unlisted := omitted(registry, group)):
-            peers |= await answering(self.world.peers, unlisted, deadline)
+            peers |= await answering(self.world.peers, unlisted, group, deadline)
             known += tuple(each for each in unlisted if each.name in peers)
         probes, archive = await asyncio.gather(
             _instead({}) if served else self._probes(disk, registry, group, known, deadline),
@@ -319,10 +320,16 @@ class Looker:
         return {i.name: sight for i, sight in zip(asked, sights, strict=True)}
 
 
-async def answering(peers: Peers, instances: tuple[Instance, ...], deadline: float) -> dict[str, Sight[Report]]:
-    """The reports of those of them that give one, by name."""
+async def answering(
+    peers: Peers, instances: tuple[Instance, ...], group: Sight[Group], deadline: float
+) -> dict[str, Sight[Report]]:
+    """The reports of those of them that give one, by name. Of who was taken off a written list only data speaks against
+    the person's word."""
+    written = isinstance(group, Known) and group.value.operated
     sights = await asyncio.gather(*(_sight(deadline, peers.ask, each, urgent=False) for each in instances))
-    return {each.name: sight for each, sight in zip(instances, sights, strict=True) if isinstance(sight, Known)}
+    told = {each.name: sight for each, sight in zip(instances, sights, strict=True) if isinstance(sight, Known)}
+    empty = {Holding.EMPTY, Holding.LATE}
+    return {name: r for name, r in told.items() if not (written and r.value.holding in empty and not r.value.aside)}
 
 
 async def restorable(archive: Archive) -> ArchiveView:

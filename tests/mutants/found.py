@@ -678,6 +678,13 @@ FOUND = (
         "tests/sim/test_unlisted_voters.py::test_a_survivor_that_answers_is_not_given_up_for_being_taken_off_a_written_list",
     ),
     mutant(
+        "found: an empty node that was taken off a written list is awaited",
+        "eco/agent/look.py",
+        "if not (written and r.value.holding",
+        "if not (False and r.value.holding",
+        "tests/agent/test_agent_struck_off.py::test_only_data_speaks_against_a_persons_word",
+    ),
+    mutant(
         "found: a log without its tail proves that nothing is lost",
         "eco/core/survivors.py",
         " or report.shortened else",

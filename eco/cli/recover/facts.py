@@ -52,7 +52,7 @@ async def look(config: Config, registry: Registry, archive: Archive) -> Observat
         asyncio.gather(*(_sight(peers.ask(each, urgent=False), PEER_DEADLINE + 1) for each in listed)),
     )
     unlisted = address.omitted(registered, group)
-    found = await answering(peers, unlisted, PEER_DEADLINE + 1)
+    found = await answering(peers, unlisted, group, PEER_DEADLINE + 1)
     probed = (*listed, *unlisted, *address.struck_off(registered, group))
     probes = await asyncio.gather(*(_sight(peers.occupied(each), PEER_DEADLINE + 1) for each in probed))
     mark = registered.value.registry_id if isinstance(registered, Known) else ""
