@@ -9,8 +9,8 @@ polling elsewhere; only a child leaves an exit status.
 
 The agent's own lock, which refuses a second agent, is the data directory's (`eco.etcd.datadir`).
 
-A crash of an etcd that had served is answered by a start at once; starts that fail before serving are
-spaced by 1, 2, 4 … 30 seconds.
+A crash of an etcd that had served is answered by a start at once, unless its disk was the cause; starts that fail
+before serving are spaced by 1, 2, 4 … 30 seconds.
 """
 
 from __future__ import annotations
@@ -45,9 +45,10 @@ if TYPE_CHECKING:
 SLOWEST = 30.0
 """Seconds of the longest back-off."""
 
-AFTER_IO_ERROR = 5.0
-"""Seconds before an etcd that had served is started again on a disk that failed it: time for the others to elect a
-leader, so that its data, which may lack what was acknowledged, is replaced instead."""
+AFTER_DISK = 5.0
+"""Seconds before an etcd that had served is started again on a disk that failed it. After an I/O error it is time for
+the others to elect a leader, so that its data, which may lack what was acknowledged, is replaced instead. On a full
+disk it may serve again and again, each time until its first write."""
 
 LAST = 10.0
 """Seconds that a killed process may take to be gone; one that waits for its disk takes longer."""
@@ -307,7 +308,7 @@ class EtcdProcess:
     def _fail(self, exit_: Exit, words: str, setup: Setup | None) -> None:
         """Note the end of an etcd with this setup, and when the next start may be."""
         if self._served or exit_ is Exit.ASKED:
-            pause = clock.now() + AFTER_IO_ERROR if exit_ is Exit.IO_ERROR else 0.0
+            pause = clock.now() + AFTER_DISK if exit_ in {Exit.IO_ERROR, Exit.DISK} else 0.0
             self._stopped = Stopped(exit_, words, self._stopped.failures, pause)
             return
         failures = self._stopped.failures + 1

@@ -61,7 +61,9 @@ if TYPE_CHECKING:
 
     from tests.e2e.load import Endpoint
 
-CLIENTS, WATCHERS, KEYS = 6, 2, 5
+CLIENTS, KEYS = 6, 5
+WATCHERS = 3
+"""Each begins at another member: whichever of three is killed, one has to go on elsewhere."""
 KINDS = (Kind.PUT, Kind.PUT, Kind.READ, Kind.READ, Kind.CAS, Kind.DELETE, Kind.SERIALIZABLE)
 DEADLINE = 1.0
 """Seconds for an answer: below an election, so that many outcomes of a fault are unknown."""

@@ -183,6 +183,17 @@ async def test_a_crash_after_serving_wakes_the_agent_and_allows_a_start_at_once(
     await node.serving()
 
 
+@pytest.mark.parametrize("error", ["no space left on device", "input/output error"])
+async def test_an_etcd_that_served_until_its_disk_failed_it_is_not_started_at_once(node: Node, error: str) -> None:
+    child = node.child()
+    await child.start(("/bin/sh", "-c", f"echo 'panic: write: {error}'; exit 2", str(node.data)), ENVIRONMENT)
+    child.served()
+
+    seen = await ended(child)
+
+    assert (seen.failures, round(seen.not_before - node.exits[-1])) == (0, 5)
+
+
 async def test_starts_that_fail_before_serving_are_spaced_more_and_more(node: Node) -> None:
     child = node.child()
     pauses = []

@@ -733,4 +733,11 @@ FOUND = (
         "[data]",
         "tests/etcd/test_wal.py::test_a_received_snapshot_stands_while_the_next_one_is_not_committed",
     ),
+    mutant(
+        "found: a full disk is tried four times a second",
+        "eco/etcd/process.py",
+        "{Exit.IO_ERROR, Exit.DISK}",
+        "{Exit.IO_ERROR}",
+        "tests/etcd/test_process.py::test_an_etcd_that_served_until_its_disk_failed_it_is_not_started_at_once",
+    ),
 )
