@@ -328,8 +328,7 @@ async def answering(
     written = isinstance(group, Known) and group.value.operated
     sights = await asyncio.gather(*(_sight(deadline, peers.ask, each, urgent=False) for each in instances))
     told = {each.name: sight for each, sight in zip(instances, sights, strict=True) if isinstance(sight, Known)}
-    empty = {Holding.EMPTY, Holding.LATE}
-    return {name: r for name, r in told.items() if not (written and r.value.holding in empty and not r.value.aside)}
+    return {name: r for name, r in told.items() if not written or r.value.holding.is_something or r.value.aside}
 
 
 async def restorable(archive: Archive) -> ArchiveView:

@@ -115,7 +115,7 @@ def holds_another(view: View, voter: Voter) -> bool:
     else:
         holding, incarnation = (report.holding, report.incarnation) if report is not None else (Holding.LATE, "")
     strange = "" != voter.incarnation != incarnation and view.evidence(voter) is Evidence.UNKNOWN
-    return strange and holding not in {Holding.EMPTY, Holding.LATE}
+    return strange and holding.is_something
 
 
 def _unfrozen(view: View) -> str:

@@ -694,6 +694,11 @@ class Holding(Enum):
     DAMAGED = "damaged"
     """Not startable, and its agent has given it up; the files are kept."""
 
+    @property
+    def is_something(self) -> bool:
+        """Whether the data directory is seen to hold data, sound or not."""
+        return self not in {Holding.EMPTY, Holding.LATE}
+
 
 class Report(Struct, frozen=True):
     """What an agent says of itself on `/status`: what peers read is what humans read."""

@@ -246,7 +246,7 @@ def make_ready(view: View, source: DataSet | Snapshot, why: str, *, bump: bool) 
     if side is not None and restored is not None and _fits(view, side, restored, source) and (side.bump or not bump):
         return _founding(view, side, restored, source, why)
     if work.busy and work.number == number and work.source == reference(source):
-        return Hold(f"{work.stage} {described(source)} for generation {number}: {work.fraction:.0%}")
+        return Hold(f"making generation {number} ready from {described(source)}: {work.stage} {work.fraction:.0%}")
     if work.failed and work.number == number and work.not_before > view.o.now:
         left = work.not_before - view.o.now
         return Hold(f"{described(source)} could not be restored: {work.failed}; next try in {left:.0f} s")

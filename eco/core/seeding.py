@@ -88,7 +88,8 @@ def unwatched_word(view: View, memory: Memory, policy: Policy) -> str:
     if not given_up or still >= policy.alive_watch:
         return ""
     wait = f"watching the registry for {policy.alive_watch - still:.0f} s more, whether somebody still beats"
-    return f"an order or a written list says that {listed(given_up)} will not come back; {wait}"
+    word = "an order" if any(order.lost for order in view.orders) else "the list of nodes"
+    return f"{word} says that {listed(given_up)} will not come back; {wait}"
 
 
 def may_have_served(view: View) -> str:

@@ -136,7 +136,7 @@ def nothing_left(view: View) -> bool:
     """Nobody holds data of any kind, and the store holds no snapshot: known, not merely unseen."""
     if any(view.evidence(v) not in LOST for voters in view.voter_sets for v in voters):
         return False
-    if any(r.holding not in {Holding.EMPTY, Holding.LATE} or r.aside for r in view.reports.values()):
+    if any(r.holding.is_something or r.aside for r in view.reports.values()):
         return False
     if view.disk is None or view.disk.data is not Data.ABSENT or view.disk.aside:
         return False

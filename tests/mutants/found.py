@@ -433,7 +433,7 @@ FOUND = (
     mutant(
         "found: nobody says that a disk holds the data of another",
         "eco/core/claims.py",
-        "return strange and holding not in {Holding.EMPTY, Holding.LATE}",
+        "return strange and holding.is_something",
         "return False",
         "tests/core/test_recovery_disks.py::test_a_voter_whose_disk_holds_the_data_of_another_is_awaited_by_that_name",
     ),
@@ -680,8 +680,8 @@ FOUND = (
     mutant(
         "found: an empty node that was taken off a written list is awaited",
         "eco/agent/look.py",
-        "if not (written and r.value.holding",
-        "if not (False and r.value.holding",
+        "if not written or r.value.holding",
+        "if True or r.value.holding",
         "tests/agent/test_agent_struck_off.py::test_only_data_speaks_against_a_persons_word",
     ),
     mutant(

@@ -169,7 +169,7 @@ def _now() -> str:
 
 def _unfounded(view: View) -> str:
     """Why there is no recovery without a charter."""
-    holders = sorted(r.name for r in view.reports.values() if r.holding not in {Holding.EMPTY, Holding.LATE})
+    holders = sorted(r.name for r in view.reports.values() if r.holding.is_something)
     if not holders:
         return "no generation was ever founded: the agents wait for a birth, and there is nothing to recover"
     unknown = f"the data of {listed(holders)} is of a cluster that has not served under eco yet, and was not registered"
