@@ -122,6 +122,9 @@ def _unfrozen(view: View) -> str:
     """Whoever holds data, a learner say, freezes it before the logs are compared; also that of an earlier generation,
     which could be started where nobody tells of the newest."""
     late = sorted(view.loose(1))
+    if aliens := [name for name in late if view.is_alien(view.reports[name])]:
+        way_out = "if this store is the right one, stop eco there and move the data directory away"
+        return f"awaiting {listed(aliens)}, which holds the data of another cluster: {way_out}"
     return (
         f"awaiting {listed(late)}, which holds data and has not frozen it for number {view.next_number}" if late else ""
     )

@@ -380,7 +380,7 @@ class DataSet(Struct, frozen=True):
     """A data set that can be read: whose, where it lies at its holder, and how far its log reaches.
 
     `place` is `MEMBER` or the name of a directory below `eco/old/`. (`last_term`, `last_index`) is the
-    log's last entry, by which Raft ranks logs.
+    log's last entry, by which Raft ranks logs. `registry_id` is that of one that was set aside, where its stamp tells.
     """
 
     holder: str
@@ -390,6 +390,7 @@ class DataSet(Struct, frozen=True):
     last_term: int
     last_index: int
     damage: str = ""
+    registry_id: str = ""
 
 
 class Side(Struct, frozen=True):

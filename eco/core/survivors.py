@@ -193,7 +193,7 @@ def data_sets(view: View) -> tuple[DataSet, ...]:
     sets = [*_mine(view)]
     for name, report in sorted(view.reports.items()):
         fixed = view.binds(report.frozen, report.generation) or report.holding is Holding.DAMAGED
-        if fixed and report.last_index:
+        if fixed and report.last_index and not view.is_alien(report):
             damage = "it is damaged" if report.holding is Holding.DAMAGED or report.shortened else ""
             place = (report.generation, report.incarnation, report.last_term, report.last_index)
             sets.append(DataSet(name, MEMBER, *place, damage=damage))

@@ -16,6 +16,7 @@ from eco.core.model import (
     Charter,
     Cluster,
     Data,
+    DataSet,
     Disk,
     Exit,
     Group,
@@ -94,6 +95,8 @@ class View:
         disk = self.o.disk.value if isinstance(self.o.disk, Known) else None
         if disk is not None and disk.stamp.join is not None and disk.stamp.join.name not in ("", self.o.me):
             disk = replace(disk, stamp=replace(disk.stamp, join=None))
+        if disk is not None and disk.aside:
+            disk = replace(disk, aside=self._ours(disk.aside))
         if disk is None or self.registry is None or not self._moves(disk):
             return disk
         registry_id = self.registry.registry_id
@@ -144,7 +147,21 @@ class View:
     @cached_property
     def reports(self) -> dict[str, Report]:
         """The peers that report, by name."""
-        return {name: sight.value for name, sight in self.o.peers.items() if isinstance(sight, Known)}
+        told = {name: sight.value for name, sight in self.o.peers.items() if isinstance(sight, Known)}
+        return {name: replace(r, aside=self._ours(r.aside)) if r.aside else r for name, r in told.items()}
+
+    def _ours(self, asides: tuple[DataSet, ...]) -> tuple[DataSet, ...]:
+        """Without what a disk has kept of another cluster: its generations and terms compare with none of ours."""
+        return tuple(s for s in asides if not self._is_another(s.registry_id))
+
+    def _is_another(self, registry_id: str) -> bool:
+        ours = self.registry.registry_id if self.registry is not None else ""
+        return "" != registry_id != ours != ""
+
+    def is_alien(self, report: Report) -> bool:
+        """Whether a peer's stamp is of another registry, and its data of no cluster that this one knows."""
+        clusters = {charter.cluster_id for charter in self.registry.charters} - {""} if self.registry else set()
+        return self._is_another(report.registry_id) and report.cluster_id not in clusters
 
     @cached_property
     def fellows(self) -> dict[str, Report | None]:

@@ -367,7 +367,7 @@ class EtcdDirectory:
         self._asides = asides.look(self._old, self._me, self._asides, self._durable)
         mine = (stamp.cluster, stamp.registry_id)
         return tuple(
-            aside.data
+            replace(aside.data, registry_id=aside.registry_id)
             for aside in self._asides.values()
             if not any(map(_differ, (aside.cluster, aside.registry_id), mine))
             and (aside.data.last_index or aside.data.damage)

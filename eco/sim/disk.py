@@ -282,7 +282,11 @@ class Directory:
     def _set_asides(self, volume: Volume, stamp: Stamp) -> tuple[DataSet, ...]:
         mine = (stamp.cluster, stamp.registry_id)
         return tuple(
-            replace(aside.data, damage="it cannot be read") if aside.files.rotten else aside.data
+            replace(
+                aside.data,
+                damage="it cannot be read" if aside.files.rotten else aside.data.damage,
+                registry_id=aside.registry_id,
+            )
             for aside in volume.asides.values()
             if not any(map(_differ, (aside.cluster, aside.registry_id), mine))
         )

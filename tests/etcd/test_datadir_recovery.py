@@ -278,7 +278,7 @@ def test_data_sets_that_were_set_aside_are_told_with_their_ends(data: EtcdDirect
     data.set_aside("aside", "damaged", fresh)
 
     (aside,) = data.look(running=False).aside
-    assert aside == DataSet("a", aside.place, 3, "11111111", 2, 1)
+    assert aside == DataSet("a", aside.place, 3, "11111111", 2, 1, registry_id="r")
     assert aside.place.endswith("-g3-damaged")
     assert (data.place(aside.place) / "member" / "wal").is_dir()
     assert data.look(running=True).aside == (aside,)

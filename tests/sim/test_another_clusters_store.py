@@ -8,11 +8,26 @@ from typing import TYPE_CHECKING
 import pytest
 
 from eco.core.decision import Situation
+from eco.core.model import DataSet, Stamp
+from eco.sim.disk import Aside
 from eco.sim.stage import Provider, Stage
 from eco.sim.store import Objects
-from tests.sim.stories import INSTANT, SEED, WELL, destroy, founded, holds, played, sign_of_life, wipe
+from tests.sim.stories import (
+    INSTANT,
+    LONG,
+    SEED,
+    WELL,
+    destroy,
+    founded,
+    generations,
+    holds,
+    played,
+    sign_of_life,
+    wipe,
+)
 
 if TYPE_CHECKING:
+    from eco.sim.disk import Volume
     from eco.sim.machine import Machine
 
 
@@ -100,5 +115,70 @@ def test_its_snapshots_are_neither_restored_over_a_survivor_nor_deleted(*, recov
         assert acknowledged <= stage.clusters[stage.judge.charters[2].cluster_id].committed.writes()
         assert len(stage.snapshots) > taken
         assert {key for key in strange if key.endswith(".zst")} <= stage.store.objects.keys()
+
+    played(stage, story, loses=True)
+
+
+async def left_by_staging(stage: Stage, store: Objects, left: str) -> Volume:
+    """The volume of a machine of staging, which is no more, with what is `left` on it."""
+    _, machine = await both_serve(stage, store)
+    for name in "st":
+        stage.take_away(name, gone=False)
+    volume, stamp, files = machine.volume, machine.volume.stamp, machine.volume.files
+    assert stamp is not None
+    assert files is not None
+    assert files.log is not None
+    if left == "damaged data":
+        files.damage = "crc mismatch"
+    elif left != "data":
+        old = DataSet("t", "old", stamp.generation, stamp.incarnation, *files.log.rank)
+        volume.asides["old"] = Aside(data=old, files=files, cluster=stamp.cluster, registry_id=stamp.registry_id)
+        fresh = Stamp("t", stage.draw(), stage.draw(), stamp.cluster, stamp.registry_id)
+        volume.files, volume.stamp = None, None if left == "old data" else fresh
+    return volume
+
+
+@pytest.mark.parametrize("left", ["old data", "old data and a stamp", "damaged data"])
+def test_what_it_has_left_on_a_newcomers_disk_is_not_recovered_from(left: str) -> None:
+    stage, own = two_clusters()
+
+    async def story() -> None:
+        volume = await left_by_staging(stage, own, left)
+        production = stage.clusters[stage.judge.charters[1].cluster_id]
+        await stage.until(lambda _: holds(stage.machines["a"], production.committed), WELL, "in step", every=INSTANT)
+        acknowledged = production.committed.writes()
+
+        destroy(stage, "bc")
+        stage.add("d", volume).start_agent()
+        await stage.until(founded(2), WELL, "recovered")
+
+        assert acknowledged <= stage.clusters[stage.judge.charters[2].cluster_id].committed.writes()
+
+    played(stage, story, loses=True)
+
+
+def test_its_old_data_tells_of_no_setback() -> None:
+    stage, own = two_clusters()
+
+    async def story() -> None:
+        stage.add("d", await left_by_staging(stage, own, "old data and a stamp")).start_agent()
+        await stage.for_seconds(LONG)
+
+        assert generations(stage) == [1]
+
+    played(stage, story, loses=True)
+
+
+def test_a_recovery_that_waits_for_its_data_names_the_way_out() -> None:
+    stage, own = two_clusters()
+
+    async def story() -> None:
+        volume = await left_by_staging(stage, own, "data")
+
+        destroy(stage, "bc")
+        stage.add("d", volume).start_agent()
+        await stage.for_seconds(LONG)
+
+        assert "a: FROZEN: awaiting d, which holds the data of another cluster" in stage.scene()
 
     played(stage, story, loses=True)
