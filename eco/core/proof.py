@@ -100,14 +100,16 @@ def freeze(step: Freeze, view: View, memory: Memory, policy: Policy) -> str:
     return "" if breach(view) or view.orders else "I4: every voter set that may be in force may have a quorum again"
 
 
-def burn(step: Burn, view: View) -> str:
+def burn(step: Burn, view: View, memory: Memory) -> str:
     """A number that is still open can be burnt at any time: I3 holds, whoever wins. It is done by who is bound by it,
-    and by a leader's agent, whose quorum proves every claim on it wrong. Numbers are decided one after the other: of
-    those that a registry has lost the first goes first, and only a quorum that serves proves that none of them founded.
+    by a leader's agent, whose quorum proves every claim on it wrong, and by who has seen a quorum since an order for
+    it. Numbers are decided one after the other: of those that a registry has lost the first goes first, and only a
+    quorum that serves proves that none of them founded.
     """
     pledge = view.disk.stamp.pledge if view.disk else None
     number = pledge.number if pledge is not None else 0
-    bound = number == step.number or (view.quorum_seen and number != 0) or (view.leading and bool(view.orders))
+    void = bool(view.orders) and (view.leading or any(memory.orders.values()))
+    bound = number == step.number or (view.quorum_seen and number != 0) or void
     due = (min(number, view.next_number) or view.next_number) == step.number
     fits = bound and due and view.charter_of(step.number) is None
     return "" if fits else "I3: not the number that I am frozen for, or it is decided"

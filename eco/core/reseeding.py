@@ -151,11 +151,18 @@ def frozen(view: View, memory: Memory, policy: Policy) -> Step:
     if pledge.number != view.next_number:
         pledged = f"I pledged my data for number {pledge.number}, which the registry does not know: was it rolled back?"
         return Hold(f"{pledged} if no newer generation lives anywhere, `eco recover --yes` goes on from there")
-    if any(memory.orders.values()):
-        return Burn(pledge.number, "a quorum has served since an order was given, without the store: it is void")
+    if burn := outlived(view, memory):
+        return burn
     if not breach(view, frozenset(pledge.lost)) and not view.orders:
         return Burn(pledge.number, "no voter set is broken any more: burn the number that I am frozen for")
     return claim(view, memory, policy)
+
+
+def outlived(view: View, memory: Memory) -> Burn | None:
+    """An order that no leader could burn is burnt by whoever has seen its outage end, with or without data."""
+    if not any(memory.orders.values()):
+        return None
+    return Burn(view.next_number, "a quorum has served since an order was given, without the store: it is void")
 
 
 def void(view: View) -> Burn | None:

@@ -60,7 +60,7 @@ def vet(step: Step, view: View, memory: Memory, policy: Policy) -> str:  # noqa:
         case Freeze():
             return proof.freeze(step, view, memory, policy)
         case Burn():
-            return proof.burn(step, view)
+            return proof.burn(step, view, memory)
         case Release():
             return proof.release(step, view)
         case Restore():

@@ -93,7 +93,11 @@ def forgotten(o: Observation) -> Observation:
 def overruled() -> Observation:
     """I lead, all is well, and an operator has given an order for number 2."""
     peers = (Peer("b", Where.PRESENT, Says.VOTER, Seat.VOTER), Peer("c", Where.PRESENT, Says.VOTER, Seat.VOTER))
-    o = observation(World(Lies.MINE, Runs.RUNNING, Book.CONFIRMED, peers, mine=Mine.LEADER))
+    return ordered(observation(World(Lies.MINE, Runs.RUNNING, Book.CONFIRMED, peers, mine=Mine.LEADER)))
+
+
+def ordered(o: Observation) -> Observation:
+    """An operator has given an order for number 2."""
     return _with(o, orders=(Order(2, 1, "n", "op", ""),))
 
 

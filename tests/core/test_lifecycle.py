@@ -28,6 +28,7 @@ from tests.core.aftermath import (
     forgotten,
     founder,
     left_over,
+    ordered,
     outrun,
     overruled,
     restored,
@@ -240,7 +241,8 @@ def test_every_step_of_the_table_is_taken_in_some_world() -> None:
         (at_once.situation, type(at_once.step))
         for at_once in (tick(Memory(), o, POLICY) for o in (*moved, replace(bystander(), peers={}, group=TERMINATED)))
     }
-    assert declared <= taken
+    outlived = tick(Memory(orders={"n": True}, leaderless_since=0.0, looked=NOW), ordered(bystander()), POLICY)
+    assert declared <= {*taken, (outlived.situation, type(outlived.step))}
 
 
 def test_whom_a_charter_has_adopted_has_lived_and_never_begins_as_a_founder() -> None:

@@ -556,8 +556,8 @@ FOUND = (
     mutant(
         "found: an order outlives a quorum that had no store",
         "eco/core/reseeding.py",
-        "if any(memory.orders.values()):",
-        "if False:",
+        "if not any(memory.orders.values()):",
+        "if True:",
         f"{MISTAKES}an_order_is_void_after_a_quorum_has_served_without_the_store",
     ),
     Mutant(

@@ -19,6 +19,7 @@ from tests.sim.stories import (
     founded,
     generations,
     leave_only,
+    order,
     serving,
     told,
     wipe,
@@ -179,6 +180,35 @@ def test_an_order_is_void_after_a_quorum_has_served_without_the_store() -> None:
         assert generations(stage) == [1]
         b.power_on()
         c.power_on()
+        await stage.until(healthy("abc"), WELL, "it serves again")
+
+    told("abc", story)
+
+
+def test_an_order_is_void_for_a_node_without_data_that_has_seen_a_quorum_since() -> None:
+    async def story(stage: Stage) -> None:
+        await stage.for_seconds(100)
+        voters = list(stage.machines.values())
+        for machine in voters:
+            machine.lose_power()
+        stage.add("d").start_agent()
+        await stage.for_seconds(60)
+        await order(stage, 2, *"abc")
+        await stage.for_seconds(5)
+
+        stage.store.down = "503"
+        for machine in voters:
+            machine.power_on()
+        await stage.for_seconds(LONG)
+        for machine in voters:
+            machine.lose_power()
+        await stage.for_seconds(15)
+        stage.store.recover()
+        await stage.for_seconds(3 * LONG)
+
+        assert generations(stage) == [1]
+        for machine in voters:
+            machine.power_on()
         await stage.until(healthy("abc"), WELL, "it serves again")
 
     told("abc", story)
