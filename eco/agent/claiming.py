@@ -109,9 +109,8 @@ class Claiming(Struct, frozen=True):
             await self.world.restoring.end()
             self.world.data.stamp("restore.stamp", replace(_without_side(disk.stamp), side=side))
         source = self._place(step.source, disk) if isinstance(step.source, DataSet) else step.source
-        # Of a generation that ended soon nobody may know how far it came. So each has a span of revisions of its own.
         view = view_of(o)
-        beyond = max(highest_revision(view), (step.number - 1) * BUMP)
+        beyond = highest_revision(view, step.number, BUMP)
         spares = preceding(view, step.source) if isinstance(step.source, DataSet) else ()
         wary = Holding.DAMAGED in {view.holding, *(report.holding for report in view.reports.values())}
         await self.world.restoring.begin(Job(side, source, o.me, peer_url, beyond, spares, wary))

@@ -299,14 +299,19 @@ def preceding(view: View, log: DataSet) -> tuple[Snapshot, ...] | None:
     return tuple(reversed([s for s in ours if not beyond(s, log)][-SPARES:]))
 
 
-def highest_revision(view: View) -> int:
+def highest_revision(view: View, number: int = 0, span: int = 0) -> int:
     """The highest key-value revision that anything tells of, in whatever generation: clients may have seen it. A
-    recovery that starts below it would have watches wait in silence instead of being told (I8)."""
+    recovery that starts below it would have watches wait in silence instead of being told (I8).
+
+    Of a generation that ended soon nobody may know how far it came. So each that lies between the one that told and
+    `number` is taken to have used a `span` of revisions.
+    """
     registry, archive = view.registry, archive_of(view)
-    told = [s.revision for s in archive.snapshots] if archive else []
+    told = [(0, 0), *((s.generation, s.revision) for s in (archive.snapshots if archive else ()))]
     if registry is not None:
-        told += [registry.alive.revision, *(c.loss.revision for c in registry.charters if c.loss is not None)]
-    return min(max(told, default=0), HIGHEST)
+        told += [(registry.alive.generation, registry.alive.revision)]
+        told += [(c.number - 1, c.loss.revision) for c in registry.charters if c.loss is not None]
+    return min(max(revision + max(0, number - 1 - generation) * span for generation, revision in told), HIGHEST)
 
 
 def archive_of(view: View) -> ArchiveView | None:

@@ -12,6 +12,7 @@ from eco.agent.act import Actor
 from eco.core import steps as s
 from eco.core.model import (
     MEMBER,
+    Beat,
     Data,
     DataSet,
     Exit,
@@ -278,6 +279,17 @@ async def test_a_generation_has_a_span_of_revisions_that_no_other_can_have_reach
 
     ((job, _),) = a.tools.restored
     assert job.beyond >= 2 * BUMP
+
+
+async def test_so_it_has_where_the_revisions_were_high_before(site: Site) -> None:
+    """The second began a span above the first one's last sign of life."""
+    (a,) = site.add("a")
+    await a.world.registry.beat(Beat(1, generation=1, revision=5 * BUMP))
+
+    await restored(a, 3, SNAPSHOT, bump=True)
+
+    ((job, _),) = a.tools.restored
+    assert job.beyond >= 6 * BUMP
 
 
 async def test_a_data_set_that_was_set_aside_is_extracted_where_it_lies(site: Site) -> None:

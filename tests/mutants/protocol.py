@@ -58,7 +58,7 @@ PROTOCOL = (
     mutant(
         "a generation begins where the one before may have been",
         CLAIMING,
-        "max(highest_revision(view), (step.number - 1) * BUMP)",
+        "highest_revision(view, step.number, BUMP)",
         "highest_revision(view)",
         f"{CLAIMS}a_generation_has_a_span_of_revisions_that_no_other_can_have_reached",
     ),
