@@ -304,7 +304,7 @@ def _read(database: Path) -> Database:
 
 def _base(directory: Path, spare: Path | None) -> tuple[Path, Database]:
     """The spare database, else the one that holds most: etcd's own, or one that a leader sent and that was not yet put
-    in its place.
+    in its place. That one counts only where every page of it is sound: it must not hide the other.
 
     Raises `Corrupt` when none opens.
     """
@@ -316,7 +316,8 @@ def _base(directory: Path, spare: Path | None) -> tuple[Path, Database]:
     found, faults = [], []
     for path in paths:
         try:
-            found.append((path, _read(path)))
+            with explained(path):
+                found.append((path, bolt.check(path) if path.name.endswith(SENT) else bolt.read(path)))
         except Corrupt as fault:
             faults.append(str(fault))
     if not found:

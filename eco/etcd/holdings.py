@@ -160,7 +160,7 @@ class Holdings:
         lasts = [(found.log.last_term, found.log.last_index)]
         for path in self._database.parent.glob(f"*{SENT}"):
             with suppress(OSError, Corrupt):
-                sent = bolt.read(path)
+                sent = bolt.check(path)
                 lasts.append((sent.term, sent.consistent_index))
         term, index = max(lasts)
         return replace(found, log=replace(found.log, last_term=term, last_index=index))

@@ -1,6 +1,7 @@
 from __future__ import annotations
 
 import asyncio
+import mmap
 import shutil
 import subprocess
 import sys
@@ -31,6 +32,7 @@ if TYPE_CHECKING:
     from pathlib import Path
 
 
+PAGE = mmap.PAGESIZE
 TAIL = ("tail/1", "tail/2", "tail/3")
 UNWRITTEN = "--backend-batch-interval=1h"
 """What is put into an etcd with this flag is in its log alone when it is killed, however slow the machine is."""
@@ -749,6 +751,41 @@ async def test_a_database_that_a_leader_sent_counts_though_it_is_not_yet_in_its_
         path.unlink()
 
     assert (await bench.extract(member)).kept_index == sent.kept_index
+
+
+@pytest.mark.parametrize("marked", [False, True])
+async def test_a_database_that_a_leader_sent_and_that_has_lost_a_page_does_not_hide_the_members_own(
+    bench: Bench, *, marked: bool
+) -> None:
+    (server,) = bench.cluster(1)
+    member = bench.home / "behind"
+    async with serving([server], bench.client):
+        await bench.stored.put(server, *(f"key/{number}" for number in range(200)))
+        truth = await bench.stored.everything(server)
+        server.kill()
+        shutil.copytree(server.directory / "member", member)
+        server.start()
+        await server.served(bench.client)
+        await bench.stored.put(server, *TAIL)
+        sent = await bench.saved(server)
+    told, raw, (log, end) = bolt.read(sent), bytearray(sent.read_bytes()), wal.read_to_end(member / "wal")
+    for page in range(0, len(raw), PAGE):
+        if b"key/10\x10" in raw[page : page + PAGE]:
+            raw[page : page + PAGE] = bytes(PAGE)
+    (member / "snap" / f"{told.consistent_index:016x}.snap.db").write_bytes(raw)
+    assert end is not None
+    if marked:
+        tail.commit(log, _mark(end, told.term, told.consistent_index), told.consistent_index)
+
+    extracted = await bench.extract(member)
+
+    assert bolt.check(extracted.db).consistent_index <= log.last_index
+    _, found = Holdings(member).look(running=False, whole=True)
+    if marked:  # the member has given its word for more than is left
+        assert extracted.dropped == (extracted.kept_index + 1, told.consistent_index)
+    else:
+        assert await bench.holds(extracted.db) == truth
+        assert found.log.last_index == log.last_index
 
 
 async def test_a_member_whose_last_word_is_its_own_removal_is_extracted(each: Bench) -> None:
