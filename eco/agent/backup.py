@@ -481,7 +481,7 @@ class Backups:
                 listed = await self.world.archive.look()
         except TimeoutError:
             raise Unavailable(f"the store did not list its snapshots within {LOOK:.0f} s") from None
-        self._listed = own(listed, self._last) if self._last is not None else listed
+        self._listed = own(listed, self._last.registry) if self._last is not None else listed
         self._listed_at = self.world.now()
 
     def _newest(self, view: View) -> Snapshot | None:

@@ -21,7 +21,7 @@ if TYPE_CHECKING:
     from collections.abc import Collection, Mapping
 
     from eco.core.decision import Memory
-    from eco.core.model import ArchiveView, Disk, Id, Order, Report, Voter, Work
+    from eco.core.model import ArchiveView, Disk, Id, Order, RegistryView, Report, Voter, Work
 
 SPARES = 3
 """Snapshots that are tried in place of a database that is garbage."""
@@ -316,13 +316,12 @@ def highest_revision(view: View, number: int = 0, span: int = 0) -> int:
 
 def archive_of(view: View) -> ArchiveView | None:
     """The snapshots of this cluster, None while they are not known."""
-    return own(view.o.archive.value, view) if isinstance(view.o.archive, Known) else None
+    return own(view.o.archive.value, view.registry) if isinstance(view.o.archive, Known) else None
 
 
-def own(archive: ArchiveView, view: View) -> ArchiveView:
+def own(archive: ArchiveView, registry: RegistryView | None) -> ArchiveView:
     """Without the snapshots of a cluster that was pointed at this store by mistake: their terms and indices compare
     with none of ours. What was there before the first founding counts, and so does what a person has chosen."""
-    registry = view.registry
     founded = [c for c in registry.charters if c.verdict is Verdict.FOUNDS] if registry is not None else []
     if registry is None or not registry.registry_id or not founded:
         return archive

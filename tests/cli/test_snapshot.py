@@ -19,7 +19,9 @@ from rich.console import Console
 from eco.agent.backup import streamed
 from eco.cli.snapshot.choosing import name_of
 from eco.cli.snapshot.listing import table
+from eco.core.model import Origin, Voter
 from eco.etcd.client import EtcdClient
+from eco.registry import Registry
 from eco.snapshots import Archive, KeyFiles
 from eco.status.http import Response, serve
 from snapshot.file import FileStore
@@ -283,6 +285,23 @@ async def test_revisions_are_raised_unless_they_are_to_be_kept(
     result = await eco("snapshot", "restore", "--newest", "--to", config.parent / "new", *flags, "-c", config)
 
     assert said in result.stdout
+
+
+async def test_another_clusters_snapshot_is_not_the_newest(eco: Eco, config: Path) -> None:
+    store, best = FileStore(config.parent / "store"), (await listed(config))[-1]
+    founder = Voter("a", "a1", ("http://a:2380",), incarnation="aaaaaaaa")
+    await Registry(store, "test", "a").found(
+        1, founders=(founder,), token=best.by, cluster_id="c1", origin=Origin.NOTHING, evidence="", owner="", nonce="n"
+    )
+    manifest = config.parent / "store/test" / best.key.replace(".db.zst", ".json")
+    manifest.write_text(json.dumps(json.loads(manifest.read_text()) | {"cluster_id": "c2"}))
+
+    restored = await eco("snapshot", "restore", "--newest", "--raw", config.parent / "db", "--config", config)
+    verified = await eco("snapshot", "verify", "--config", config)
+
+    assert (await listed(config))[-1].key == best.key
+    assert "n-early" in restored.stdout
+    assert "n-early" in verified.stdout
 
 
 async def test_the_bare_database_is_for_etcds_own_tool(eco: Eco, config: Path, etcd_binaries: Binaries) -> None:

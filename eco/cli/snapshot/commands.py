@@ -13,7 +13,7 @@ from eco.cli.exits import Exit
 from eco.cli.options import DEFAULT, ConfigOption, OutputOption, configuration
 from eco.cli.snapshot import choosing, listing, restoring, saving, verifying
 from eco.cli.snapshot.bars import bars
-from eco.cli.snapshot.store import archive, finished
+from eco.cli.snapshot.store import archive, finished, ours
 from eco.cli.text import printable
 from eco.config import Config, keyfile
 from eco.core.model import ArchiveView, Snapshot
@@ -177,7 +177,8 @@ async def _restore(config: Config, wanted: _Wanted, target: restoring.Target, *,
     target.check()
     binary = str(config.etcd.binary) if config.etcd.binary else None
     async with archive(config) as opened:
-        chosen = wanted.among(await opened.look())
+        view = await opened.look()
+        chosen = wanted.among(view if wanted.name else await ours(view, config))
         with bars() as bar:
             if target.identity is None:
                 await restoring.to_file(opened, chosen, target.path, bar)

@@ -7,7 +7,7 @@ import logging
 from contextlib import asynccontextmanager
 from typing import TYPE_CHECKING, TypeVar
 
-from eco.cli.console import fail
+from eco.cli.console import fail, warn
 from eco.cli.text import printable
 from eco.errors import EcoError
 
@@ -15,6 +15,7 @@ if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Coroutine
 
     from eco.config import Config
+    from eco.core.model import ArchiveView
     from eco.snapshots import Archive
 
 T = TypeVar("T")
@@ -31,6 +32,18 @@ async def archive(config: Config) -> AsyncIterator[Archive]:
         yield Archive(config.store, config.cluster, KeyFiles.configured(config.snapshot.encryption))
     finally:
         await config.store.close()
+
+
+async def ours(view: ArchiveView, config: Config) -> ArchiveView:
+    """Those that a recovery would choose from. All of them where the registry cannot be read: they may be needed."""
+    from eco.core.survivors import own  # noqa: PLC0415  # for this alone
+    from eco.registry import Registry  # noqa: PLC0415  # as above
+
+    try:
+        return own(view, await Registry(config.store, config.cluster, "").look())
+    except EcoError as fault:
+        warn(f"eco: whose snapshots these are is not known: {printable(str(fault))}")
+        return view
 
 
 def finished(work: Coroutine[object, object, T]) -> T:

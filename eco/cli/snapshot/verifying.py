@@ -10,7 +10,7 @@ from msgspec import Struct
 
 from eco.cli.snapshot import choosing
 from eco.cli.snapshot.bars import bars
-from eco.cli.snapshot.store import archive
+from eco.cli.snapshot.store import archive, ours
 from eco.core.model import Snapshot
 from eco.errors import Corrupt, Refused, Unavailable
 from eco.etcd import bolt
@@ -49,6 +49,7 @@ async def verify(config: Config, names: list[str], *, every: bool) -> list[Verdi
     """
     async with archive(config) as opened:
         view = await opened.look()
+        view = view if every or names else await ours(view, config)
         condemned = view.condemned if every else {} if names else view.above(view.condemned)
         broken = [Verdict(Snapshot(key, 0, 0), "corrupt", why) for key, why in condemned.items()]
         broken += [Verdict(Snapshot(key, 0, 0), "unknown", why) for key, why in view.unread.items() if every]
