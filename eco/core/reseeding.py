@@ -224,21 +224,21 @@ def revival(view: View, memory: Memory, policy: Policy) -> Step | None:
 
 def _turn(view: View, source: DataSet | Snapshot) -> str:
     """The holder of a data set; for a snapshot the first by name of those that can, and last those whose disk may not
-    be mounted yet. Whose own disk is awaited founds nothing in its place, and who calls this snapshot corrupt has gone
-    on to other data."""
+    be mounted yet, or has the stamp of another registry. Whose own disk is awaited founds nothing in its place, and who
+    calls this snapshot corrupt has gone on to other data."""
     if isinstance(source, DataSet):
         return source.holder
     listed_ = {i.name for i in view.group.instances if i.presence is Presence.PRESENT} if view.group else set()
     listed_ -= {v.name for voters in view.voter_sets for v in voters if view.evidence(v) is Evidence.UNKNOWN}
     listed_ -= {name for name, report in view.reports.items() if source.key in report.condemned}
     able = [
-        (r.holding is Holding.LATE, n)
+        (view.is_alien(r), r.holding is Holding.LATE, n)
         for n, r in view.reports.items()
         if n in listed_ and not (r.unable or r.paused or r.leaving or r.stopping) and _is_free(view, r)
     ]
-    work, me = view.o.work, (view.holding is Holding.LATE, view.o.me)
+    work, me = view.o.work, (view.abroad, view.holding is Holding.LATE, view.o.me)
     mine = [me] if not (work.failed and work.number == view.next_number) else []
-    return min([*able, *mine], default=me)[1]
+    return min([*able, *mine], default=me)[-1]
 
 
 def _is_free(view: View, report: Report) -> bool:

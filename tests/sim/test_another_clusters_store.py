@@ -182,3 +182,19 @@ def test_a_recovery_that_waits_for_its_data_names_the_way_out() -> None:
         assert "a: FROZEN: awaiting d, which holds the data of another cluster" in stage.scene()
 
     played(stage, story, loses=True)
+
+
+def test_who_has_its_stamp_leaves_the_founding_to_another() -> None:
+    stage, own = two_clusters()
+
+    async def story() -> None:
+        volume = await left_by_staging(stage, own, "old data and a stamp")
+
+        destroy(stage, "abc")
+        for machine in (stage.add("d", volume), stage.add("e"), stage.add("f")):
+            machine.start_agent()
+        await stage.until(founded(2), WELL, "recovered")
+
+        assert stage.judge.charters[2].by == "e"
+
+    played(stage, story, loses=True)
