@@ -131,7 +131,7 @@ class Backups:
         self._wanted, self._standing, self._abroad = False, "", False
         self._doubted: frozenset[Id] = frozenset()
         self._doubted_at: float | None = None
-        self.passed, self.passed_term = (0, 0), 0
+        self.passed: Snapshot | None = None
         """As `Upkeep` has them."""
 
     # ------------------------------------------------------------ the chore
@@ -214,7 +214,7 @@ class Backups:
         await self._list()
         status = await self._up_to_date(view)
         newest, decided = self._newest(view), self._decided(view, status)
-        self.passed, self.passed_term = passed(newest, status), newest.term if newest else 0
+        self.passed = newest if newest and has_passed(newest, status) else None
         enough = asked and newest is not None and covers(newest, status) and not self._is_suspect(newest)
         if newest is not None and (isinstance(decided, Unchanged) or enough):
             return self._unchanged(newest)
@@ -551,15 +551,13 @@ def _status(view: View) -> MemberStatus:
     return view.mine.mine
 
 
-def passed(newest: Snapshot | None, status: MemberStatus) -> tuple[int, int]:
-    """Generation and raft index of a snapshot that holds more than the cluster itself, whose `status` is newer.
+def has_passed(snapshot: Snapshot, status: MemberStatus) -> bool:
+    """Whether a snapshot holds more than the cluster itself, whose `status` is newer.
 
     One of an earlier term may end in entries that nobody followed: the last node to stop stores all that it has.
     """
-    if newest is None or newest.cluster_id != status.cluster_id or newest.term < status.term:
-        return 0, 0
-    further = (newest.term, newest.consistent_index) > (status.term, status.applied_index)
-    return (newest.generation, newest.consistent_index) if further else (0, 0)
+    further = (snapshot.term, snapshot.consistent_index) > (status.term, status.applied_index)
+    return further and snapshot.cluster_id == status.cluster_id
 
 
 def _told(snapshot: Snapshot, seconds: float) -> str:

@@ -23,7 +23,6 @@ from eco.core.model import (
     Data,
     Disk,
     Group,
-    Holding,
     Instance,
     Observation,
     RegistryView,

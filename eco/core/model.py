@@ -658,8 +658,7 @@ class Upkeep(Struct, frozen=True):
     the last two comparisons of the members' data, made by the leader's agent one right after the other. `saved` is
     when the newest snapshot was last known to hold everything, on the observation's clock; `saves`: there are any;
     `saving`: this node is taking one.
-    `passed` are generation and raft index of a snapshot that goes further than the very cluster that it was taken of,
-    by that or by its term, `passed_term`.
+    `passed` is a snapshot that goes further than the very cluster that it was taken of, by its index or its term.
     `contested`: somebody else counts in the registry as the leader's agent, while I am that. `suspects` are the members
     whose data is in doubt; `judges`: by my own comparison, since I lead, the last of which that came to a result
     was at `judged_at`.
@@ -674,8 +673,7 @@ class Upkeep(Struct, frozen=True):
     saves: bool = False
     saving: bool = False
     saved: float | None = None
-    passed: tuple[int, int] = (0, 0)
-    passed_term: int = 0
+    passed: Snapshot | None = None
     contested: bool = False
     judges: bool = False
     judged_at: float = 0.0

@@ -53,8 +53,13 @@ def unborn(view: View) -> bool:
 
 def _reached(view: View, generation: int) -> int:
     """The highest raft index of this generation that the leader's sign of life and the snapshots tell of."""
-    number, passed = view.o.upkeep.passed
-    return max(view.beaten(generation), passed if number == generation else 0)
+    return max([view.beaten(generation), *(index for _, index in _passed(view, generation))])
+
+
+def _passed(view: View, generation: int) -> list[tuple[int, int]]:
+    """Term and index of the snapshot of this generation that goes further than the cluster, if there is one."""
+    passed = view.o.upkeep.passed
+    return [(passed.term, passed.consistent_index)] if passed and passed.generation == generation else []
 
 
 def _ends(view: View, generation: int) -> list[tuple[int, int]]:
@@ -62,8 +67,7 @@ def _ends(view: View, generation: int) -> list[tuple[int, int]]:
     history none is of a later term than the leader; a recovery would take it for the best."""
     asides = [*(view.disk.aside if view.disk else ()), *(s for report in view.reports.values() for s in report.aside)]
     ends = [(s.last_term, s.last_index) for s in asides if s.generation == generation and not s.damage]
-    number, passed = view.o.upkeep.passed
-    return [*ends, (view.o.upkeep.passed_term, passed)] if number == generation else ends
+    return ends + _passed(view, generation)
 
 
 def doubt(view: View) -> str:

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING
 import pytest
 from msgspec.structs import replace
 
-from eco.agent.backup import RESTED, STEADY, TIRED, Backups, passed, policies, restored_from, rhythm
+from eco.agent.backup import RESTED, STEADY, TIRED, Backups, has_passed, policies, restored_from, rhythm
 from eco.agent.receipts import Receipts
 from eco.config import keyfile
 from eco.config.model import SnapshotConfig
@@ -806,12 +806,12 @@ async def test_data_that_ends_with_etcd_is_saved_although_the_node_was_told_to_s
     assert await stage.taken() == [41]
 
 
-@pytest.mark.parametrize(("term", "told"), [(4, (0, 0)), (5, (2, 150))])
-def test_what_nobody_followed_at_the_end_of_a_last_snapshot_was_never_there(term: int, told: tuple[int, int]) -> None:
+@pytest.mark.parametrize(("term", "told"), [(4, False), (5, True)])
+def test_what_nobody_followed_at_the_end_of_a_last_snapshot_was_never_there(term: int, *, told: bool) -> None:
     """The last node to stop stores all of its log, and the others elect another leader without the end of it."""
     status = m.MemberStatus("a", "c1", "a", 5, 100, 100, 90, is_learner=False)
     last = m.Snapshot("key", 140, 1, generation=2, consistent_index=150, term=term, cluster_id="c1")
-    assert passed(last, status) == told
+    assert has_passed(last, status) is told
 
 
 # ------------------------------------------------------------------ data that differs

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Any
 import pytest
 
 from eco.cli.recover.disk import told
-from eco.core.model import Observation, Origin, Stamp, Stopped, Voter
+from eco.core.model import Beat, Observation, Origin, Stamp, Stopped, Voter
 from eco.core.sight import Unknown
 from eco.etcd.datadir import EtcdDirectory
 from eco.registry import Registry
@@ -121,6 +121,25 @@ async def test_on_a_terminal_it_asks(config: Path, registry: Registry, answer: b
     assert b"Give this order for number 2? [y/N]" in err
     assert process.returncode == code
     assert await ordered(registry) is (code == 0)
+
+
+async def test_a_yes_that_comes_after_the_cluster_has_served_again_orders_nothing(
+    config: Path, registry: Registry
+) -> None:
+    ours, theirs = pty.openpty()
+    command = (sys.executable, "-P", "-m", "eco.cli", "recover", "--lost", "n2", "--no-follow", "--config", str(config))
+    process = await asyncio.create_subprocess_exec(*command, stdin=theirs, stdout=PIPE, stderr=PIPE)
+    assert process.stderr is not None
+    await process.stderr.readuntil(b"[y/N]")
+
+    await registry.beat(Beat(counter=7, generation=1))
+    os.write(ours, b"y\n")
+    _, err = await process.communicate()
+
+    os.close(ours)
+    os.close(theirs)
+    assert not await ordered(registry)
+    assert (process.returncode, b"things have changed" in err) == (1, True)
 
 
 async def test_a_dry_run_never_orders_whatever_else_is_said(eco: Eco, config: Path, registry: Registry) -> None:

@@ -740,4 +740,18 @@ FOUND = (
         "{Exit.IO_ERROR}",
         "tests/etcd/test_process.py::test_an_etcd_that_served_until_its_disk_failed_it_is_not_started_at_once",
     ),
+    mutant(
+        "found: another cluster's old data is recovered from",
+        "eco/core/view.py",
+        "if not self._is_another(s.registry_id))",
+        "if True)",
+        "tests/sim/test_another_clusters_store.py::test_what_it_has_left_on_a_newcomers_disk_is_not_recovered_from",
+    ),
+    mutant(
+        "found: an empty node obeys an order that has outlived its outage",
+        "eco/core/lifecycle.py",
+        "mine or reseeding.outlived(view, memory) or",
+        "mine or",
+        "tests/sim/test_human_mistakes.py::test_an_order_is_void_for_a_node_without_data_that_has_seen_a_quorum_since",
+    ),
 )

@@ -2,7 +2,7 @@
 
 import sys
 from collections.abc import AsyncIterator
-from contextlib import asynccontextmanager
+from contextlib import asynccontextmanager, suppress
 from typing import Annotated, Any, NoReturn
 
 import typer
@@ -20,6 +20,7 @@ from eco.cli.text import printable
 from eco.config import Config
 from eco.core.model import Observation, Order
 from eco.core.policy import Policy
+from eco.core.view import View
 from eco.errors import Refused
 from eco.formats import plain
 from eco.ports import Archive
@@ -83,6 +84,8 @@ def recover(  # noqa: PLR0913 -- each is an option
     if not yes and not _confirmed(request, output):
         _end(seen, output, Exit.NOT_CONFIRMED, "nothing was ordered: it was not confirmed, and there was no --yes")
     # Read anew: what a provider or a store holds of one event loop is of no use in the next.
+    if not yes and _basis(finished(_look(configuration(config))), wish) != _basis(o, wish):
+        _end(seen, output, Exit.FAILED, "nothing was ordered: things have changed since they were shown; look again")
     order, how = finished(_give(request, configuration(config)))
     if output is Output.JSON:
         say_json(_document(seen, order))
@@ -99,6 +102,14 @@ def consider(o: Observation, wish: ordering.Wish, policy: Policy) -> tuple[Prosp
     except Refused as refusal:
         return prospect(o, policy), None, str(refusal)
     return prospect(o, policy, ordering.as_order(request) if wish else None), request, ""
+
+
+def _basis(o: Observation, wish: ordering.Wish) -> object:
+    """What a person confirms. The answer may come so late that the cluster has served, and failed again."""
+    registry = View(o).registry
+    with suppress(Refused):
+        return ordering.request(o, wish), registry and registry.alive
+    return None
 
 
 def _confirmed(request: RecoverRequest, output: Output) -> bool:

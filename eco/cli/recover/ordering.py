@@ -12,7 +12,6 @@ from eco.cli.asking import post
 from eco.cli.recover.prospect import blindness, forgotten, frozen_view, newest_held, serving
 from eco.cli.snapshot.choosing import named
 from eco.core import survivors
-from eco.core.model import Holding
 from eco.core.seeding import listed
 from eco.core.sight import Known, Unknown
 from eco.core.view import LOST, Evidence, View
