@@ -107,9 +107,11 @@ def _remembered(file: Path) -> Aside | None:
 def _judged(path: Path, holder: str, raw: bytes) -> Aside:
     """Hold its log against its stamp."""
     log = wal.read(path / "member" / "wal")
-    if log.damage:
-        with suppress(OSError, Corrupt):
-            log = reaching(log, bolt.read(path / MEMBER / DATABASE))
+    with suppress(OSError, Corrupt):
+        read = bolt.read(path / MEMBER / DATABASE)
+        log = reaching(log, read)
+        if read.consistent_index > log.last_index and log.member_id in {member.id for member in read.members}:
+            log = replace(log, last_term=max(log.last_term, read.term), last_index=read.consistent_index)
     data = DataSet(holder, path.name, 0, "", log.last_term, log.last_index, log.damage)
     if not raw:
         return Aside(data)

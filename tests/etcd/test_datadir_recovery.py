@@ -308,6 +308,18 @@ async def test_a_damaged_log_that_was_set_aside_is_read_to_where_it_breaks(data:
     assert data.look(running=False).aside[0].damage
 
 
+@pytest.mark.parametrize(("whose", "reach"), [("a1", 25), ("f1", 1)])
+def test_what_was_set_aside_reaches_as_far_as_its_own_database(whose: str, reach: int, data: EtcdDirectory) -> None:
+    """Else a snapshot that holds less would be taken for the better one."""
+    data.stamp("test", OLD)
+    write_member(data.path, "a1", "c1")
+    (data.path / "member" / "snap" / "db").write_bytes(database(25, members=(Member(whose, "a", ()),), term=2))
+
+    data.set_aside("aside", "damaged", replace(THEN, generation=0))
+
+    assert [(aside.last_term, aside.last_index) for aside in data.look(running=False).aside] == [(2, reach)]
+
+
 def test_data_sets_that_were_set_aside_are_told_with_their_ends(data: EtcdDirectory) -> None:
     data.stamp("test", replace(OLD, pledge=None, side=None))
     write_member(data.path, "a1", "c1")
