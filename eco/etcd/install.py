@@ -22,6 +22,7 @@ from typing import TYPE_CHECKING, NamedTuple
 from msgspec import Struct
 
 from eco.errors import Corrupt, EcoError, Unavailable
+from eco.etcd.durable import Durable
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Sequence
@@ -223,7 +224,9 @@ def _bring(version: Version, home: Path, progress: Callable[[str], None], releas
         obtain(str(version), programs, progress, releases)
         if (came := _ask(programs / "etcd")) != version:
             raise Corrupt(f"what came as etcd {version} says it is {came}: nothing was installed")
-        programs.rename(home)
+        durable = Durable()
+        durable.settle("install", programs)
+        durable.rename("install", programs, home)
     progress(f"etcd {version} is in {home}")
 
 

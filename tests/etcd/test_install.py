@@ -19,6 +19,7 @@ from hypothesis import strategies as st
 
 from eco.errors import Corrupt, Unavailable
 from eco.etcd.install import Version, cache, find, install, main
+from tests.power import mounted
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -274,6 +275,15 @@ def test_the_release_is_installed_whole_and_then_found(release: Release) -> None
     assert all(os.access(path, os.X_OK) for path in (installed.etcd, installed.etcdctl, installed.etcdutl) if path)
     assert not (cache() / "3.6.14" / "README.md").exists()
     assert said[-1] == f"etcd 3.6.14 is in {cache() / '3.6.14'}"
+
+
+def test_what_was_installed_outlives_a_power_cut(machine: Path, release: Release) -> None:
+    with mounted(machine / "cache") as cut:
+        installed = install("3.6.14", progress=print, releases=release.url)
+
+        cut()
+
+        assert find(None) == installed
 
 
 def test_what_is_there_is_not_fetched_again(release: Release) -> None:
