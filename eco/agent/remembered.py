@@ -4,9 +4,11 @@ nothing depends on it."""
 from __future__ import annotations
 
 import logging
+from contextlib import suppress
 from typing import TYPE_CHECKING, TypeVar
 
-from eco.errors import Corrupt
+from eco.errors import Corrupt, Unavailable
+from eco.etcd.durable import Durable
 from eco.formats import dump, parse
 
 if TYPE_CHECKING:
@@ -29,10 +31,12 @@ def recall(kind: type[T], path: Path, what: str) -> T | None:
 
 
 def remember(path: Path, record: object, what: str) -> None:
-    """Put the record in the place of the one before."""
-    half = path.with_suffix(".tmp")
+    """Put the record in the place of the one before, durably; a start does not wait for one that is there."""
+    content = dump(record)
+    with suppress(OSError):
+        if path.read_bytes() == content:
+            return
     try:
-        half.write_bytes(dump(record))
-        half.replace(path)
-    except OSError as trouble:
+        Durable().replace("remember", path, content)
+    except Unavailable as trouble:
         log.warning("%s could not be remembered: %s", what, trouble)

@@ -13,6 +13,7 @@ from eco.agent.address import note, omitted, recall, struck_off
 from eco.core.model import Group, Instance, Presence, RegistryView, Roster, Voter
 from eco.core.sight import Known, Unknown
 from tests.core.scenes import founding
+from tests.power import mounted
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -36,6 +37,16 @@ def test_what_was_noted_is_recalled(path: Path) -> None:
 
     assert recall(path) == GROUP
     assert [file.name for file in path.parent.iterdir()] == ["group.json"]
+
+
+def test_what_was_noted_outlives_a_power_cut(tmp_path: Path) -> None:
+    """The provider may be the last to come back, and without an address no etcd is started."""
+    with mounted(tmp_path / "disk") as cut:
+        note(tmp_path / "disk" / "group.json", GROUP)
+
+        cut()
+
+        assert recall(tmp_path / "disk" / "group.json") == GROUP
 
 
 def test_where_a_name_led_is_not_remembered(path: Path) -> None:
@@ -104,7 +115,7 @@ def test_a_memory_that_is_no_file_is_said(path: Path, caplog: pytest.LogCaptureF
 
 def test_where_nothing_can_be_noted_the_old_memory_stays(path: Path, caplog: pytest.LogCaptureFixture) -> None:
     note(path, GROUP)
-    path.with_suffix(".tmp").mkdir()
+    path.with_name("group.json.tmp").mkdir()
 
     note(path, GROUP[:1])
 
