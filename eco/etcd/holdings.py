@@ -1,11 +1,9 @@
 """What lies at `member/`, read offline: whose it is, how far its log reaches, whether etcd could start on it.
 
-A log which ends before what its database has applied was cut: etcd would start on it without complaint, and forget
-votes and writes that it gave its word for. A snapshot from the leader is no exception: its mark is in the log, on the
-disk, before the database is put in its place.
-
-One thing is. Since 3.6 a follower applies what others have committed while it still syncs those entries to its own log
-(server/etcdserver/raft.go; 3.5 waits, in `shouldWaitWALSync`). A power cut may take them, and it gave no word for them.
+A log which ends before what its database has applied counts as cut: etcd would start on it without complaint, and
+forget votes and writes that it may have given its word for. A snapshot from the leader is no exception: its mark is in
+the log, on the disk, before the database is put in its place. Nor is a power cut during a slow sync, which leaves a
+follower of 3.6 or later so without its fault: nothing on the disk tells the two apart (decision 10).
 """
 
 from __future__ import annotations
@@ -20,7 +18,6 @@ from msgspec import Struct, field
 from msgspec.structs import replace
 
 from eco.core.model import DATABASE, Data
-from eco.core.setups import minor
 from eco.errors import Corrupt, Unavailable
 from eco.etcd import bolt, wal
 from eco.etcd.asides import reaching, version
@@ -38,7 +35,6 @@ SENT = ".snap.db"
 """How the name of a database ends that a leader has sent, until it is put in its place."""
 
 _YOUNGEST_DATABASE = 1 << 20
-_APPLIES_UNSYNCED = (3, 6)
 
 
 class Findings(Struct, frozen=True):
@@ -100,7 +96,7 @@ class Holdings:
             state = (whole, *map(version, files))
             if state != self._found.state:
                 self._found = self._judged(state, wal.read(directory, whole=whole))
-                self._found = self._with_databases(self._found) if whole else self._found
+                self._found = self._with_sent(self._found) if whole else self._found
             if self._is_unbegun():
                 return Data.ABSENT, Findings()
         return (Data.DAMAGED if self._found.log.damage else Data.PRESENT), self._found
@@ -152,7 +148,7 @@ class Holdings:
         if beyond and log.member_id and read.members and log.member_id not in {member.id for member in read.members}:
             foreign = f"the database has applied {read.consistent_index} and does not know this member: it is another's"
             return Findings(state, replace(log, damage=log.damage or foreign), {}, log.commit)
-        if not log.damage and beyond and not self._was_syncing(log, read):
+        if not log.damage and beyond:
             applied = f"the write-ahead log ends at index {end}, and the database has applied {read.consistent_index}"
             log = replace(log, damage=f"{applied}: the log was cut")
         # A restore leaves raft's configuration as it was: it names none of the members then.
@@ -160,17 +156,9 @@ class Holdings:
         peer_urls = {m.id: m.peer_urls for m in voters if m.peer_urls}
         return Findings(state, reaching(log, read), peer_urls, max(log.commit, read.consistent_index))
 
-    def _was_syncing(self, log: wal.Log, read: bolt.Database) -> bool:
-        """Whether what the log lacks looks like a write that never reached the disk: of the leader that it followed,
-        and with its room still blank."""
-        followed = log.last_term == log.term == read.term
-        return minor(read.cluster_version) >= _APPLIES_UNSYNCED and followed and wal.ends_blank(self._path / "wal")
-
-    def _with_databases(self, found: Findings) -> Findings:
-        """A recovery can use a database that goes further than the log: one that a leader has sent, or its own."""
+    def _with_sent(self, found: Findings) -> Findings:
+        """A recovery can use a database that a leader has sent, although the log does not tell of it yet."""
         lasts = [(found.log.last_term, found.log.last_index)]
-        if not found.log.damage and found.committed > found.log.last_index:
-            lasts.append((found.log.last_term, found.committed))
         for path in self._database.parent.glob(f"*{SENT}"):
             with suppress(OSError, Corrupt):
                 sent = bolt.check(path)

@@ -155,18 +155,6 @@ def read_to_end(directory: Path, *, since: int = 0) -> tuple[Log, End | None]:
     return _judged(reading, damage), reading.end
 
 
-def ends_blank(directory: Path) -> bool:
-    """Whether room follows the sound records of the last segment, with nothing but zeros in it. Raises `OSError`."""
-    reading = _Reading()
-    reading.whole(segments(directory)[-1:])
-    if reading.end is None:
-        return False
-    with reading.end.segment.open("rb") as file:
-        file.seek(reading.end.offset)
-        blank = [chunk.count(0) == len(chunk) for chunk in iter(lambda: file.read(_CHUNK), b"")]
-    return bool(blank) and all(blank)
-
-
 def metadata(segment: Path) -> tuple[int, bytes]:
     """The record of a segment that says whose it is: the byte offset of its data, and the data. Raises `Corrupt`."""
     try:

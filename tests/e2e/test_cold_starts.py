@@ -2,13 +2,17 @@
 
 from __future__ import annotations
 
+import os
 import time
 from typing import TYPE_CHECKING
 
-from tests.e2e.patience import throughout
+import pytest
+
+from eco.etcd import bolt, wal
+from tests.e2e.patience import eventually, throughout
 
 if TYPE_CHECKING:
-    from tests.e2e.harness import Fleet
+    from tests.e2e.harness import Fleet, Node
 
 
 def power_off(fleet: Fleet) -> None:
@@ -62,3 +66,34 @@ def test_a_lone_survivor_waits_and_a_second_one_is_enough_row5(trio: Fleet) -> N
     trio.healthy(within=15)
     assert trio.ids() == ids
     assert len(trio.charters()) == 1
+
+
+def lose_the_tail(fleet: Fleet, node: Node) -> None:
+    """The node loses power, and its log what came last; its database has that already."""
+    member = node.data / "member"
+    log, end = wal.read_to_end(member / "wal")
+    assert end is not None
+    eventually(lambda: node.etcd.standing().applied_index > log.last_index, 10, "it has applied more")
+    fleet.ledger.flowing()
+    node.kill_both(stay_down=True)
+    with end.segment.open("r+b") as file:
+        size = file.seek(0, os.SEEK_END)
+        file.truncate(end.offset)
+        file.truncate(size)
+    assert bolt.read(member / "snap" / "db").consistent_index > log.last_index
+
+
+@pytest.mark.long
+def test_a_follower_whose_disk_has_lied_elects_nobody_who_lacks_what_it_has_lost(trio: Fleet) -> None:
+    """A power cut during a slow sync leaves the same files; but these writes were acknowledged on its word."""
+    lying, behind = trio.followers()
+    behind.kill_both(stay_down=True)
+    trio.ledger.flowing()
+    lose_the_tail(trio, lying)
+    power_off(trio)
+
+    trio.start(lying.name, behind.name)
+
+    throughout(lambda: not behind.is_serving() and not lying.is_serving(), 15, "they await who has everything")
+    trio.start()
+    trio.healthy(within=60)

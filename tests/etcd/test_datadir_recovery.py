@@ -110,44 +110,6 @@ def test_a_log_that_ends_before_what_was_applied_is_damage(data: EtcdDirectory) 
     assert (disk.last_index, disk.member_id) == (1, "a1")
 
 
-def write_ahead(path: Path, *, term: int = 2, version: str = "3.6.0") -> Path:
-    """A data set whose database has applied 25 entries, of which its log has the first, of term 2; the segment."""
-    write_member(path, "a1", "c1")
-    ahead = database(25, members=(Member("a1", "a", ()),), term=term, version=version)
-    (path / "member" / "snap" / "db").write_bytes(ahead)
-    return next((path / "member" / "wal").glob("*.wal"))
-
-
-def test_a_follower_that_lost_power_while_it_synced_what_it_had_applied_is_sound(data: EtcdDirectory) -> None:
-    """It votes by its log; a recovery has its database."""
-    write_ahead(data.path)
-
-    disk = data.look(running=False)
-    data.stamp("test", replace(OLD, side=None))
-    frozen = data.look(running=False)
-
-    assert (disk.data, disk.last_index, disk.committed) == (Data.PRESENT, 1, 25)
-    assert (frozen.data, frozen.last_term, frozen.last_index) == (Data.PRESENT, 2, 25)
-
-
-@pytest.mark.parametrize(("term", "version"), [(3, "3.6.0"), (2, "3.5.0")])
-def test_a_log_that_lacks_a_term_or_is_of_an_etcd_that_waits_for_it_was_cut(
-    term: int, version: str, data: EtcdDirectory
-) -> None:
-    write_ahead(data.path, term=term, version=version)
-
-    assert data.look(running=False).damage.endswith("the log was cut")
-
-
-@pytest.mark.parametrize("rest", [b"", bytes(1024) + b"more"], ids=["truncated", "with a hole"])
-def test_a_log_without_blank_room_behind_it_was_cut(rest: bytes, data: EtcdDirectory) -> None:
-    segment = write_ahead(data.path)
-    raw = segment.read_bytes()
-    segment.write_bytes(raw[: end_of_head(raw, 5)] + rest)
-
-    assert data.look(running=False).damage.endswith("the log was cut")
-
-
 def test_a_database_of_another_cluster_tells_nothing_of_this_one(data: EtcdDirectory) -> None:
     """Somebody has copied it here: its indices would outrank everything that the others hold."""
     write_member(data.path, "a1", "c1")
