@@ -242,7 +242,10 @@ def _turn(view: View, source: DataSet | Snapshot) -> str:
 
 
 def _is_free(view: View, report: Report) -> bool:
-    """Whether a node can make a snapshot ready: data that it has is frozen. What is not of this cluster never is."""
+    """Whether a node can make a snapshot ready: data that it has is frozen. What is not of this cluster never is, and
+    who awaits the birth of a cluster that has a charter looks at another store."""
+    if report.situation == "ALIEN" or (report.situation == "NEWBORN" and view.charter is not None):
+        return False
     return report.holding not in {Holding.HOLDING, Holding.RUNNING} or view.binds(report.frozen, report.generation)
 
 

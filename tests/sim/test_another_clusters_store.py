@@ -128,8 +128,9 @@ async def left_by_staging(stage: Stage, store: Objects, left: str) -> Volume:
     assert stamp is not None
     assert files is not None
     assert files.log is not None
-    if left == "damaged data":
+    if left.startswith("damaged data"):
         files.damage = "crc mismatch"
+        volume.stamp = None if left.endswith("without a stamp") else stamp
     elif left != "data":
         old = DataSet("t", "old", stamp.generation, stamp.incarnation, *files.log.rank)
         volume.asides["old"] = Aside(data=old, files=files, cluster=stamp.cluster, registry_id=stamp.registry_id)
@@ -184,11 +185,12 @@ def test_a_recovery_that_waits_for_its_data_names_the_way_out() -> None:
     played(stage, story, loses=True)
 
 
-def test_who_has_its_stamp_leaves_the_founding_to_another() -> None:
+@pytest.mark.parametrize("left", ["old data and a stamp", "damaged data without a stamp"])
+def test_who_has_its_stamp_or_its_data_leaves_the_founding_to_another(left: str) -> None:
     stage, own = two_clusters()
 
     async def story() -> None:
-        volume = await left_by_staging(stage, own, "old data and a stamp")
+        volume = await left_by_staging(stage, own, left)
 
         destroy(stage, "abc")
         for machine in (stage.add("d", volume), stage.add("e"), stage.add("f")):

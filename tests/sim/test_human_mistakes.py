@@ -214,6 +214,22 @@ def test_an_order_is_void_for_a_node_without_data_that_has_seen_a_quorum_since()
     told("abc", story)
 
 
+def test_a_newcomer_whose_store_is_not_mounted_leaves_the_founding_to_another() -> None:
+    async def story(stage: Stage) -> None:
+        await stage.for_seconds(100)
+
+        destroy(stage, "abc")
+        newcomers = [stage.add(name) for name in "def"]
+        newcomers[0].store = Objects(stage.rng, lambda *_: None, stage.context)
+        for machine in newcomers:
+            machine.start_agent()
+        await stage.until(founded(2), WELL, "recovered")
+
+        assert stage.judge.charters[2].by == "e"
+
+    told("abc", story, loses=True)
+
+
 def test_disks_that_were_persistent_are_not_lost_because_the_next_ones_are_ephemeral() -> None:
     async def story(stage: Stage) -> None:
         await stage.for_seconds(100)
