@@ -231,7 +231,9 @@ def _start(view: View, memory: Memory, policy: Policy, because: str) -> Step:
 
 
 def _newborn(view: View, memory: Memory, policy: Policy, _because: str) -> Step:
-    return reseeding.tidy(view) or reseeding.revival(view, memory, policy) or seeding.birth(view, memory, policy)
+    # Nothing is burnt before the first charter: the registry would look as if it had lost its owner object.
+    mine = reseeding.tidy(view) or (reseeding.outlived(view, memory) if view.charter else None)
+    return mine or reseeding.revival(view, memory, policy) or seeding.birth(view, memory, policy)
 
 
 def _wait(view: View, memory: Memory, policy: Policy, because: str) -> Step:
@@ -244,10 +246,11 @@ def _reseeding(view: View, memory: Memory, policy: Policy, because: str) -> Step
     return mine or reseeding.outlived(view, memory) or reseeding.claim(view, memory, policy)
 
 
-def _bereft(view: View, _memory: Memory, policy: Policy, because: str) -> Step:
+def _bereft(view: View, memory: Memory, policy: Policy, because: str) -> Step:
     accepted = view.may_begin_empty  # then a birth only waits for what `because` names
     way_out = "" if accepted else "; `eco recover --accept-data-loss` begins an empty cluster in its place"
-    return reseeding.tidy(view) or _renewed(view, policy) or Hold(because + way_out)
+    mine = reseeding.tidy(view) or _renewed(view, policy)
+    return mine or reseeding.outlived(view, memory) or Hold(because + way_out)
 
 
 def _unborn(view: View, process: Stopped, policy: Policy) -> Step:
@@ -382,7 +385,7 @@ TABLE: tuple[Row, ...] = (
         situation.bereft,
         _bereft,
         "refuses to begin an empty cluster over a lost one, unless an operator orders it",
-        (Release, SetAside),
+        (Release, SetAside, Burn),
         "registry, peers, provider",
     ),
     Row(
@@ -390,7 +393,7 @@ TABLE: tuple[Row, ...] = (
         situation.newborn,
         _newborn,
         "gathers the founders; the first by name writes the charter, and restores the newest snapshot if there is one",
-        (Release, Restore, Found),
+        (Release, Burn, Restore, Found),
         "registry, provider, peers",
     ),
     Row(Situation.BLIND, situation.blind, _hold, "holds, and names what it cannot see", (), "nothing"),

@@ -96,9 +96,9 @@ def overruled() -> Observation:
     return ordered(observation(World(Lies.MINE, Runs.RUNNING, Book.CONFIRMED, peers, mine=Mine.LEADER)))
 
 
-def ordered(o: Observation) -> Observation:
+def ordered(o: Observation, *, accept_data_loss: bool = False) -> Observation:
     """An operator has given an order for number 2."""
-    return _with(o, orders=(Order(2, 1, "n", "op", ""),))
+    return _with(o, orders=(Order(2, 1, "n", "op", "", accept_data_loss=accept_data_loss),))
 
 
 # ---------------------------------------------------------------- what may be added

@@ -241,8 +241,10 @@ def test_every_step_of_the_table_is_taken_in_some_world() -> None:
         (at_once.situation, type(at_once.step))
         for at_once in (tick(Memory(), o, POLICY) for o in (*moved, replace(bystander(), peers={}, group=TERMINATED)))
     }
-    outlived = tick(Memory(orders={"n": True}, leaderless_since=0.0, looked=NOW), ordered(bystander()), POLICY)
-    assert declared <= {*taken, (outlived.situation, type(outlived.step))}
+    seen = Memory(orders={"n": True}, leaderless_since=0.0, looked=NOW)
+    orders = (ordered(bystander()), ordered(bereft()), ordered(bereft(), accept_data_loss=True))
+    taken |= {(outlived.situation, type(outlived.step)) for outlived in (tick(seen, o, POLICY) for o in orders)}
+    assert declared <= taken
 
 
 def test_whom_a_charter_has_adopted_has_lived_and_never_begins_as_a_founder() -> None:

@@ -750,8 +750,8 @@ FOUND = (
     mutant(
         "found: an empty node obeys an order that has outlived its outage",
         "eco/core/lifecycle.py",
-        "mine or reseeding.outlived(view, memory) or",
-        "mine or",
+        "reseeding.outlived(view, memory) or reseeding.claim(",
+        "reseeding.claim(",
         "tests/sim/test_human_mistakes.py::test_an_order_is_void_for_a_node_without_data_that_has_seen_a_quorum_since",
     ),
 )

@@ -214,6 +214,40 @@ def test_an_order_is_void_for_a_node_without_data_that_has_seen_a_quorum_since()
     told("abc", story)
 
 
+def test_no_empty_cluster_is_born_of_an_order_that_a_quorum_has_outlived() -> None:
+    async def story(stage: Stage) -> None:
+        await stage.for_seconds(100)
+        voters = list(stage.machines.values())
+        for machine in voters:
+            machine.lose_power()
+            machine.listed = False
+        for key in [key for key in stage.store.objects if "/snapshots/" in key]:
+            del stage.store.objects[key]
+        for name in "def":
+            stage.add(name).start_agent()
+        await stage.for_seconds(60)
+        await order(stage, 2, *"abc", accept_data_loss=True)
+        await stage.for_seconds(5)
+
+        stage.store.down = "503"
+        for machine in voters:
+            machine.heal()
+        await stage.for_seconds(LONG)
+        for machine in voters:
+            machine.lose_power()
+            machine.listed = False
+        await stage.for_seconds(15)
+        stage.store.recover()
+        await stage.for_seconds(2 * LONG)
+
+        assert generations(stage) == [1]
+        for machine in voters:
+            machine.heal()
+        await stage.for_seconds(30)
+
+    told("abc", story)
+
+
 def test_a_newcomer_whose_store_is_not_mounted_leaves_the_founding_to_another() -> None:
     async def story(stage: Stage) -> None:
         await stage.for_seconds(100)
