@@ -86,6 +86,8 @@ class Memory(Struct, frozen=True):
     """The peers that were last seen to keep this cluster's records in another store, while mine has no charter."""
     orders: Mapping[str, bool] = field(default_factory=dict)
     """The nonces of the orders that were last seen to be open, and whether a quorum has served since."""
+    unrecorded: bool = False
+    """A quorum has served since the registry could last be asked: an order that is new to me may be older than that."""
     rival: str = ""
     """What the registry said of another cluster with the number of my data, when it could last be asked."""
     leader_agent_silent_since: float | None = None

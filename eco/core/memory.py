@@ -61,6 +61,7 @@ def remember(view: View, memory: Memory, policy: Policy) -> Memory:
         last_learners=tuple(sorted(map(view.name_of, view.learners))) if view.quorum_seen else memory.last_learners,
         elsewhere=(view.elsewhere or memory.elsewhere) if view.charter is None else (),
         orders=_orders(view, memory),
+        unrecorded=view.registry is None and (view.quorum_seen or memory.unrecorded),
         rival=memory.rival if view.registry is None else view.rival,
         leader_agent_silent_since=_since(
             memory.leader_agent_silent_since, view.o.now, so=view.serving and not _leader_agent_lives(view)
@@ -114,7 +115,7 @@ def _generations(view: View, memory: Memory) -> tuple[tuple[int, float], ...]:
 
 def _orders(view: View, memory: Memory) -> dict[str, bool]:
     known = memory.orders if view.registry is None else [order.nonce for order in view.orders]
-    return {nonce: view.quorum_seen or memory.orders.get(nonce, False) for nonce in known}
+    return {nonce: view.quorum_seen or memory.orders.get(nonce, memory.unrecorded) for nonce in known}
 
 
 def _since(earlier: float | None, now: float, *, so: bool) -> float | None:

@@ -162,7 +162,7 @@ def outlived(view: View, memory: Memory) -> Burn | None:
     """An order that no leader could burn is burnt by whoever has seen its outage end, with or without data."""
     if not any(memory.orders.values()):
         return None
-    return Burn(view.next_number, "a quorum has served since an order was given, without the store: it is void")
+    return Burn(view.next_number, "a quorum has served without the store, and an order may be older: it is void")
 
 
 def void(view: View) -> Burn | None:

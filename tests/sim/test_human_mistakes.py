@@ -185,7 +185,8 @@ def test_an_order_is_void_after_a_quorum_has_served_without_the_store() -> None:
     told("abc", story)
 
 
-def test_an_order_is_void_for_a_node_without_data_that_has_seen_a_quorum_since() -> None:
+@pytest.mark.parametrize("read", [True, False])
+def test_an_order_is_void_for_a_node_without_data_that_has_seen_a_quorum_since(*, read: bool) -> None:
     async def story(stage: Stage) -> None:
         await stage.for_seconds(100)
         voters = list(stage.machines.values())
@@ -194,7 +195,8 @@ def test_an_order_is_void_for_a_node_without_data_that_has_seen_a_quorum_since()
         stage.add("d").start_agent()
         await stage.for_seconds(60)
         await order(stage, 2, *"abc")
-        await stage.for_seconds(5)
+        if read:
+            await stage.for_seconds(5)
 
         stage.store.down = "503"
         for machine in voters:
