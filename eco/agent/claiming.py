@@ -107,7 +107,11 @@ class Claiming(Struct, frozen=True):
             return "it is ready"
         if side != disk.stamp.side:
             await self.world.restoring.end()
-            self.world.data.stamp("restore.stamp", replace(_without_side(disk.stamp), side=side))
+            try:
+                self.world.data.stamp("restore.stamp", replace(_without_side(disk.stamp), side=side))
+            except Unavailable as trouble:
+                self.world.restoring.fail(side, trouble)
+                raise
         source = self._place(step.source, disk) if isinstance(step.source, DataSet) else step.source
         view = view_of(o)
         beyond = highest_revision(view, step.number, BUMP)

@@ -183,6 +183,13 @@ class Restoring:
             await asyncio.wait((self._task,))
             self._work = replace(self._work, busy=False, stage="", fraction=0.0)
 
+    def fail(self, side: Side, trouble: Unavailable | Refused) -> None:
+        """Note that this could not be made ready, or not even begun: another node may, and I try again later."""
+        pause = min(FIRST_PAUSE * 2.0**self._failures, LONGEST_PAUSE)
+        self._failures = min(self._failures + 1, 10)
+        work = self._work if self._work.number == side.number else Work(side.number)
+        self._work = replace(work, source=side.source, busy=False, failed=str(trouble), not_before=self._now() + pause)
+
     async def forget(self) -> None:
         """Abandon what is under way and forget what came of it: its number is decided, or its data is another."""
         await self.end()
@@ -205,9 +212,7 @@ class Restoring:
             hopeless = {**self._work.hopeless, job.side.source: str(fault)}
             self._work = replace(self._work, busy=False, hopeless=hopeless)
         except (Unavailable, Refused) as trouble:
-            pause = min(FIRST_PAUSE * 2.0**self._failures, LONGEST_PAUSE)
-            self._failures = min(self._failures + 1, 10)
-            self._work = replace(self._work, busy=False, failed=str(trouble), not_before=self._now() + pause)
+            self.fail(job.side, trouble)
         else:
             self._failures = 0
             self._work = replace(self._work, busy=False, failed="", stage="ready", fraction=1.0)

@@ -247,7 +247,7 @@ def _report(o: Observation, d: Decision, holding: Holding, *, volume: str, waiti
     mine = o.mine.value.mine if isinstance(o.mine, Known) else None
     stamp: Stamp | None = disk.stamp if disk else None
     side = stamp.side if stamp else None
-    work = o.work if side is not None and side.number == o.work.number else Work()
+    work = o.work if o.work.number == (side.number if side else view.next_number) else Work()
     offer = offered(disk, o.work, side.number) if disk and side else disk
     return Report(
         name=o.me,

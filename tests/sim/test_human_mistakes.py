@@ -266,6 +266,24 @@ def test_a_newcomer_whose_store_is_not_mounted_leaves_the_founding_to_another() 
     told("abc", story, loses=True)
 
 
+def test_a_newcomer_whose_disk_takes_no_more_writes_leaves_the_founding_to_another() -> None:
+    async def story(stage: Stage) -> None:
+        await stage.for_seconds(100)
+        destroy(stage, "abc")
+        first = stage.add("d")
+        first.start_agent()
+        await stage.until(lambda _: first.volume.stamp is not None, WELL, "stamped", every=INSTANT)
+
+        first.volume.trouble, first.volume.unwritable = "the disk is read-only", True
+        for name in "ef":
+            stage.add(name).start_agent()
+        await stage.until(founded(2), WELL, "recovered")
+
+        assert stage.judge.charters[2].by == "e"
+
+    told("abc", story, loses=True)
+
+
 def test_disks_that_were_persistent_are_not_lost_because_the_next_ones_are_ephemeral() -> None:
     async def story(stage: Stage) -> None:
         await stage.for_seconds(100)
