@@ -754,4 +754,18 @@ FOUND = (
         "reseeding.claim(",
         "tests/sim/test_human_mistakes.py::test_an_order_is_void_for_a_node_without_data_that_has_seen_a_quorum_since",
     ),
+    mutant(
+        "found: an order that was not read yet outlives its outage",
+        "eco/core/memory.py",
+        "get(nonce, memory.unrecorded)",
+        "get(nonce, False)",
+        "tests/sim/test_human_mistakes.py::test_an_order_is_void_for_a_node_without_data_that_has_seen_a_quorum_since",
+    ),
+    mutant(
+        "found: a node without the store is awaited to found",
+        "eco/core/reseeding.py",
+        '"NEWBORN" and view.charter is not None',
+        '"NEWBORN" and False',
+        "tests/sim/test_human_mistakes.py::test_a_newcomer_whose_store_is_not_mounted_leaves_the_founding_to_another",
+    ),
 )

@@ -179,6 +179,7 @@ _MEMORY: dict[str, Read] = {
     "last_learners": _plain(tuple[str, ...]),
     "elsewhere": _plain(tuple[str, ...]),
     "orders": _plain(dict[str, bool]),
+    "unrecorded": _plain(bool),
     "rival": _plain(str),
     "leader_agent_silent_since": _plain(float | None),
     "alive": _plain(tuple[int, float] | None),
