@@ -90,6 +90,10 @@ class Memory(Struct, frozen=True):
     """A quorum has served since the registry could last be asked: an order that is new to me may be older than that."""
     rival: str = ""
     """What the registry said of another cluster with the number of my data, when it could last be asked."""
+    outdone: str = ""
+    """Why the records, when they could last be read, kept my data from being started at all."""
+    outvoted: str = ""
+    """Why they had me leave it to others to start first, as disks were set back; until a quorum serves."""
     leader_agent_silent_since: float | None = None
     alive: tuple[int, float] | None = None
     """The `alive` counter and when it was first seen at that value."""

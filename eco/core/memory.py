@@ -12,7 +12,7 @@ from msgspec.structs import replace
 
 from eco.core import forgetting
 from eco.core.claims import RELAPSES
-from eco.core.model import Running
+from eco.core.model import Data, Running
 from eco.core.news import aloof
 from eco.core.sight import Known
 from eco.core.upkeep import is_slow
@@ -63,6 +63,8 @@ def remember(view: View, memory: Memory, policy: Policy) -> Memory:
         orders=_orders(view, memory),
         unrecorded=view.registry is None and (view.quorum_seen or memory.unrecorded),
         rival=memory.rival if view.registry is None else view.rival,
+        outdone=_outdone(view, memory),
+        outvoted=_outvoted(view, memory, policy),
         leader_agent_silent_since=_since(
             memory.leader_agent_silent_since, view.o.now, so=view.serving and not _leader_agent_lives(view)
         ),
@@ -116,6 +118,30 @@ def _generations(view: View, memory: Memory) -> tuple[tuple[int, float], ...]:
 def _orders(view: View, memory: Memory) -> dict[str, bool]:
     known = memory.orders if view.registry is None else [order.nonce for order in view.orders]
     return {nonce: view.quorum_seen or memory.orders.get(nonce, memory.unrecorded) for nonce in known}
+
+
+def _outdone(view: View, memory: Memory) -> str:
+    if _is_moot(view):
+        return ""
+    if view.charter is None:
+        return memory.outdone
+    older = 0 < view.generation < view.charter.number and not view.reunited
+    return f"my data is of before generation {view.charter.number}" if older else view.outgrown
+
+
+def _outvoted(view: View, memory: Memory, policy: Policy) -> str:
+    if _is_moot(view) or view.quorum_seen:
+        return ""
+    if view.charter is None:
+        return memory.outvoted
+    return forgetting.outvoted(view, memory, policy) if view.reverted else ""
+
+
+def _is_moot(view: View) -> bool:
+    """Whether my data runs, is gone, or may give way to what was made ready: a swap ends without the records."""
+    disk = view.disk
+    other = disk is not None and (disk.data is Data.ABSENT or disk.stamp.side is not None)
+    return other or isinstance(view.o.process, Running)
 
 
 def _since(earlier: float | None, now: float, *, so: bool) -> float | None:

@@ -188,7 +188,13 @@ def dormant(view: View, memory: Memory, policy: Policy) -> str:
 
 def unstartable(view: View, memory: Memory, policy: Policy) -> str:
     """What good data waits for before etcd is started on it; "" for nothing."""
-    return view.leap or setback.doubt(view) or outvoted(view, memory, policy)
+    return view.leap or _recalled(view, memory) or setback.doubt(view) or outvoted(view, memory, policy)
+
+
+def _recalled(view: View, memory: Memory) -> str:
+    """Only the records tell that a disk was set back, and a store that fails does not take back what they have told."""
+    told = memory.outdone or memory.outvoted
+    return f"awaiting the records in the store, by which {told}" if told and view.charter is None else ""
 
 
 def unusable(view: View, policy: Policy) -> str:

@@ -12,7 +12,7 @@ from eco.core.model import Presence
 from eco.sim.disk import Volume
 from eco.sim.ports import StageProvider
 from eco.sim.stage import healthy
-from tests.sim.stories import AVAILABLE, INSTANT, WELL, founded, told
+from tests.sim.stories import AVAILABLE, INSTANT, WELL, founded, leave_only, told, wipe
 from tests.sim.test_other_times import in_step, put_back
 from tests.sim.test_reverts_and_more import copied, off, on
 from tests.sim.test_set_back import OFTEN, images, power_cycled
@@ -185,5 +185,76 @@ def test_who_was_off_and_an_image_wait_for_no_damaged_disk() -> None:
         files.unstartable, files.damage = True, "a log file is cut short"
         on(stage)
         await stage.until(healthy("abc"), WELL, "well")
+
+    told("abc", story, snapshots_every=100 * OFTEN)
+
+
+async def store_fails(stage: Stage) -> None:
+    stage.store.down = "503"
+    await stage.for_seconds(30)
+    stage.store.recover()
+
+
+def test_images_await_who_has_everything_beside_a_store_that_fails() -> None:
+    async def story(stage: Stage) -> None:
+        before = await power_cycled(stage)
+        await stage.for_seconds(2 * OFTEN)
+        await stage.until(in_step("c"), WELL, "in step", every=INSTANT)
+        off(stage)
+        put_back(stage, before, "ab")
+        on(stage, "ab")
+        await stage.for_seconds(30)
+
+        await store_fails(stage)
+        assert not serves(stage)
+
+        stage.store.down = "503"
+        on(stage, "c")
+        await stage.until(healthy("abc"), WELL, "well, without the store")
+
+    told("abc", story, snapshots_every=100 * OFTEN)
+
+
+def test_an_image_of_when_it_was_alone_is_not_started_by_a_store_that_fails() -> None:
+    async def story(stage: Stage) -> None:
+        await stage.for_seconds(100)
+        alone = images(stage)
+        stage.provider.desired = 3
+        for name in "bc":
+            stage.add(name).start_agent()
+        await stage.until(healthy("abc"), WELL, "grown")
+        await stage.for_seconds(2 * OFTEN)
+        off(stage)
+        put_back(stage, alone, "a")
+        on(stage, "a")
+        await stage.for_seconds(30)
+
+        await store_fails(stage)
+
+        on(stage, "bc")
+        await stage.until(healthy("abc"), WELL, "well")
+
+    told("a", story)
+
+
+def test_images_of_an_earlier_generation_are_not_started_by_a_store_that_fails() -> None:
+    async def story(stage: Stage) -> None:
+        before = await power_cycled(stage)
+        await leave_only(stage, "abc")
+        for name in "ab":
+            wipe(stage.machines[name])
+        await stage.until(founded(2), WELL, "recovered")
+        await stage.until(healthy("abc"), WELL, "well")
+        await stage.for_seconds(2 * OFTEN)
+        await stage.until(in_step("c"), WELL, "in step", every=INSTANT)
+        off(stage)
+        put_back(stage, before, "ab")
+        on(stage, "ab")
+        await stage.for_seconds(6)
+
+        await store_fails(stage)
+
+        on(stage, "c")
+        await stage.until(healthy("abc"), WELL, "well again")
 
     told("abc", story, snapshots_every=100 * OFTEN)

@@ -181,6 +181,8 @@ _MEMORY: dict[str, Read] = {
     "orders": _plain(dict[str, bool]),
     "unrecorded": _plain(bool),
     "rival": _plain(str),
+    "outdone": _plain(str),
+    "outvoted": _plain(str),
     "leader_agent_silent_since": _plain(float | None),
     "alive": _plain(tuple[int, float] | None),
     "lack": _plain(Lack),
