@@ -61,7 +61,7 @@ def remember(view: View, memory: Memory, policy: Policy) -> Memory:
         last_learners=tuple(sorted(map(view.name_of, view.learners))) if view.quorum_seen else memory.last_learners,
         elsewhere=(view.elsewhere or memory.elsewhere) if view.charter is None else (),
         orders=_orders(view, memory),
-        unrecorded=view.registry is None and (view.quorum_seen or memory.unrecorded),
+        unrecorded=view.registry is None and (_served(view) or memory.unrecorded),
         rival=memory.rival if view.registry is None else view.rival,
         outdone=_outdone(view, memory),
         outvoted=_outvoted(view, memory, policy),
@@ -117,7 +117,13 @@ def _generations(view: View, memory: Memory) -> tuple[tuple[int, float], ...]:
 
 def _orders(view: View, memory: Memory) -> dict[str, bool]:
     known = memory.orders if view.registry is None else [order.nonce for order in view.orders]
-    return {nonce: view.quorum_seen or memory.orders.get(nonce, memory.unrecorded) for nonce in known}
+    return {nonce: _served(view) or memory.orders.get(nonce, memory.unrecorded) for nonce in known}
+
+
+def _served(view: View) -> bool:
+    """Without the registry no other cluster is looked at than that of my data: of a newer one its agents tell."""
+    newer = (r for r in view.reports.values() if r.registry_id == view.my_registry and r.generation > view.generation)
+    return view.quorum_seen or (view.registry is None and any(r.serving for r in newer))
 
 
 def _outdone(view: View, memory: Memory) -> str:

@@ -107,7 +107,7 @@ def burn(step: Burn, view: View, memory: Memory) -> str:
     quorum that serves proves that none of them founded.
     """
     pledge = view.disk.stamp.pledge if view.disk else None
-    number = pledge.number if pledge is not None else 0
+    number = pledge.number if pledge is not None and view.charter_of(pledge.number) is None else 0
     void = bool(view.orders) and (view.leading or any(memory.orders.values()))
     bound = number == step.number or (view.quorum_seen and number != 0) or void
     due = (min(number, view.next_number) or view.next_number) == step.number

@@ -423,3 +423,36 @@ def test_a_cluster_that_is_adopted_again_comes_after_its_old_snapshots() -> None
         assert acknowledged <= stage.clusters[stage.judge.charters[4].cluster_id].committed.writes()
 
     told("abc", story, snapshots_every=60, loses=True)
+
+
+def test_an_order_is_void_for_a_survivor_that_has_not_joined_the_generation_that_served_since() -> None:
+    async def story(stage: Stage) -> None:
+        await stage.for_seconds(100)
+        await leave_only(stage, "ab")
+        await stage.until(founded(2), WELL, "recovered", every=INSTANT)
+        (founder,) = stage.judge.charters[2].founders
+        first, other = stage.machines[founder.name], stage.machines["b" if founder.name == "a" else "a"]
+        other.lose_power()
+        await stage.for_seconds(30)
+        first.lose_power()
+        other.power_on()
+        await stage.for_seconds(30)
+        assert other.agent is not None
+        lost = ((founder.name, founder.incarnation),)
+        await other.agent.world.registry.order(Order(3, 0, stage.draw(), "a person", "", lost))
+        await stage.for_seconds(5)
+
+        stage.store.down = "503"
+        first.power_on()
+        await stage.for_seconds(LONG)
+        first.lose_power()
+        await stage.for_seconds(15)
+        stage.store.recover()
+        await stage.for_seconds(2 * LONG)
+
+        assert generations(stage) == [1, 2]
+        assert 3 in stage.judge.charters, "it is burnt"
+        first.power_on()
+        await stage.for_seconds(30)
+
+    told("abcde", story, loses=True)
