@@ -258,3 +258,24 @@ def test_images_of_an_earlier_generation_are_not_started_by_a_store_that_fails()
         await stage.until(healthy("abc"), WELL, "well again")
 
     told("abc", story, snapshots_every=100 * OFTEN)
+
+
+def test_images_that_hear_each_other_wait_for_a_store_that_is_late() -> None:
+    async def story(stage: Stage) -> None:
+        before = await power_cycled(stage)
+        await stage.for_seconds(2 * OFTEN)
+        await stage.until(in_step("c"), WELL, "in step", every=INSTANT)
+        off(stage)
+        put_back(stage, before, "ab")
+
+        stage.store.down = "503"
+        on(stage, "ab")
+        await stage.for_seconds(10)
+        stage.store.recover()
+        await stage.for_seconds(30)
+
+        assert not serves(stage)
+        on(stage, "c")
+        await stage.until(healthy("abc"), WELL, "well")
+
+    told("abc", story, snapshots_every=100 * OFTEN)
