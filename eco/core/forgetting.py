@@ -33,11 +33,9 @@ def outvoted(view: View, memory: Memory, policy: Policy) -> str:
     if view.quorum_seen or view.disk is None:
         return ""
     sets, waited = _voter_sets(view), leaderless(view, memory)
-    if view.registry is None and not view.reports and len(sets[-1]) > 1 and waited < policy.gather_patience:
-        return "neither the store nor a peer answers yet, and they may know more than my data does"
     unheard = {v.member_id for v in sets[-1]} - {view.my_id, *(r.member_id for r in view.reports.values())}
     if view.registry is None and unheard and waited < policy.gather_patience:
-        return "the store does not answer yet, nor does every voter, and they may know more than my data does"
+        return "neither the store nor every voter answers yet, and they may know more than my data does"
     mine = [voters for voters in sets if view.my_id in {v.member_id for v in voters}]
     early = waited < policy.ticket_patience
     lacks = any(not _may_start(view, voters, early=early) for voters in mine)

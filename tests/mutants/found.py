@@ -768,4 +768,18 @@ FOUND = (
         '"NEWBORN" and False',
         "tests/sim/test_human_mistakes.py::test_a_newcomer_whose_store_is_not_mounted_leaves_the_founding_to_another",
     ),
+    mutant(
+        "found: a store that fails takes back that a disk was set back",
+        "eco/core/situation.py",
+        "memory.outdone or memory.outvoted",
+        "memory.outdone",
+        "tests/sim/test_images_of_all_ages.py::test_images_await_who_has_everything_beside_a_store_that_fails",
+    ),
+    mutant(
+        "found: a store that fails takes back that data is outdone",
+        "eco/core/situation.py",
+        "memory.outdone or memory.outvoted",
+        "memory.outvoted",
+        "tests/sim/test_images_of_all_ages.py::test_images_of_an_earlier_generation_are_not_started_by_a_store_that_fails",
+    ),
 )

@@ -574,7 +574,7 @@ TRACES = (
     mutant(
         "set back: who boots faster than its network asks nobody",
         "eco/core/forgetting.py",
-        "not view.reports and len(sets[-1]) > 1 and waited < policy.gather_patience:",
+        "unheard and waited < policy.gather_patience:",
         "False:",
         f"{IMAGES}the_network_is_up_a_moment_after_the_agents",
     ),
