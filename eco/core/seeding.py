@@ -115,6 +115,9 @@ def _earlier_life(view: View, memory: Memory, policy: Policy) -> str:
     if elsewhere := sorted({*memory.elsewhere, *(name for r in view.reports.values() for name in r.elsewhere)}):
         remedy = "give this node that store; or, to begin an empty cluster, restart eco on every node"
         return f"{listed(elsewhere)} had the records of this cluster in another store: {remedy}"
+    if charter is None and memory.generations and not (registry is not None and registry.snapshots):
+        remedy = "mount it; or, to begin an empty cluster, restart eco on every node"
+        return f"the store had the charter of generation {memory.generations[-1][0]}, and has none now: {remedy}"
     if charter is None or registry is None:
         beaten = registry is not None and registry.alive.counter > 0
         return "a cluster has lived under this registry, which has lost its charter" if beaten else ""

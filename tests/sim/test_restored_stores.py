@@ -27,6 +27,7 @@ from tests.sim.stories import (
     generations,
     isolate,
     leave_only,
+    mount_late,
     order,
     played,
     told,
@@ -569,3 +570,23 @@ def test_a_store_that_fails_for_a_moment_makes_nobody_wait_for_a_machine_that_ne
         await stage.until(lambda _: leaders(stage) == {"a"}, 60, "it goes on")
 
     assert generations(told("abc", story)) == [1, 2]
+
+
+def test_no_empty_cluster_is_born_while_the_store_looks_empty_for_a_moment() -> None:
+    """Two volumes are late and the third is wiped, so that no stamp tells of the registry."""
+
+    async def story(stage: Stage) -> None:
+        await stage.for_seconds(30)
+        late = {name: mount_late(stage.machines[name]) for name in "bc"}
+        wipe(stage.machines["a"])
+        await stage.for_seconds(30)
+
+        mounted, stage.store.objects = stage.store.objects, {}
+        await stage.for_seconds(60)
+        stage.store.objects = mounted
+
+        for name, volume in late.items():
+            stage.machines[name].mount(volume)
+        await stage.until(healthy("abc"), WELL, "well")
+
+    told("abc", story)
