@@ -116,6 +116,8 @@ class Registry:
         self._foreign: bool | None = None
         self._passed: set[str] = set()
         self._seen: tuple[frozenset[str], RegistryView] | None = None
+        self._last_beat: tuple[tuple[Charter, ...], Beat] = ((), Beat(0))
+        """The last that told anything, and the charters beside which it was read."""
         self._answered = 0.0
         """When the store last did, on the loop's clock."""
         self._open: dict[str, int] = {}
@@ -150,7 +152,7 @@ class Registry:
             orders=tuple(
                 order for order in view.orders if order.alive == beat.counter and order.nonce not in self._void
             ),
-            alive=beat,
+            alive=self._recalled(beat, view.charters),
             authority=max(view.authority, beat.authority),
         )
 
@@ -193,6 +195,13 @@ class Registry:
         except Corrupt:
             raw = await self._ask(self._store.read(self._at(_BEAT)))
             return Beat(crc32(raw) if raw is not None else 0)
+
+    def _recalled(self, beat: Beat, charters: tuple[Charter, ...]) -> Beat:
+        """A beat that is missing, or cannot be read, does not take back how far the disks had come."""
+        if beat.generation:
+            self._last_beat = charters, beat
+        beside, last = self._last_beat
+        return replace(last, counter=beat.counter) if not beat.generation and charters and charters == beside else beat
 
     async def _passable(self, kind: type[R], keys: Iterable[str]) -> tuple[R, ...]:
         """Those that can be read. From a missing one nothing follows that is not safe: somebody waits."""

@@ -279,3 +279,24 @@ def test_images_that_hear_each_other_wait_for_a_store_that_is_late() -> None:
         await stage.until(healthy("abc"), WELL, "well")
 
     told("abc", story, snapshots_every=100 * OFTEN)
+
+
+def test_images_await_who_has_everything_while_the_sign_of_life_reads_as_nonsense() -> None:
+    async def story(stage: Stage) -> None:
+        before = await power_cycled(stage)
+        await stage.for_seconds(2 * OFTEN)
+        await stage.until(in_step("c"), WELL, "in step", every=INSTANT)
+        off(stage)
+        put_back(stage, before, "ab")
+        on(stage, "ab")
+        await stage.for_seconds(30)
+
+        stage.store.corrupt |= {key for key in stage.store.objects if key.endswith("alive.json")}
+        await stage.for_seconds(30)
+        stage.store.corrupt.clear()
+
+        assert not serves(stage)
+        on(stage, "c")
+        await stage.until(healthy("abc"), WELL, "well")
+
+    told("abc", story, snapshots_every=100 * OFTEN)
