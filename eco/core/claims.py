@@ -10,13 +10,14 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from eco.core.model import Holding, Medium
+from eco.core.model import Holding, Medium, Presence
 from eco.core.quorum import majority
-from eco.core.seeding import listed, unwatched_word
+from eco.core.seeding import excused, listed, unwatched_word
 from eco.core.sight import Known, Unknown
 from eco.core.survivors import (
     archive_of,
     best,
+    beyond,
     generation_told,
     is_witness,
     lossless,
@@ -55,6 +56,7 @@ def obstacle_to_source(view: View, memory: Memory, policy: Policy) -> str:
         or _unfrozen(view)
         or _answering(view)
         or _unheard(view, memory, policy)
+        or _fallen_silent(view, memory, policy)
         or _sign_of_life(view, memory, policy)
         or _earlier(view)
         or _unread(view)
@@ -154,6 +156,29 @@ def _unheard(view: View, memory: Memory, policy: Policy) -> str:
         return f"awaiting {listed(learners)}, whose log may be the longest, as it was a learner; {way_out}"
     left = policy.leaderless + policy.gather_patience - waited
     return f"awaiting {listed(silent)}, which may hold data, for {left:.0f} s more" if silent and left > 0 else ""
+
+
+def _fallen_silent(view: View, memory: Memory, policy: Policy) -> str:
+    """Who is no voter, and has told of more than the best that is here, is awaited as a voter is."""
+    patient = policy.recovery_waits or leaderless(view, memory) < policy.recovery_patience
+    if not patient or lossless(view) or any(order.accept_data_loss for order in view.orders):
+        return ""
+    source, voters = best(view), {v.name for voters in view.voter_sets for v in voters}
+    more = {s.holder for s in memory.offered if source is None or beyond(s, source)}
+    silent = sorted(name for name in more - voters - view.reports.keys() if _may_return(view, name))
+    if not silent:
+        return ""
+    way_out = f"--lost {silent[0]}" if silent[0] in strangers(view) else "--yes"
+    return f"awaiting {listed(silent)}, which has told of more than is here; or go on without: eco recover {way_out}"
+
+
+def _may_return(view: View, name: str) -> bool:
+    """Neither the provider nor a person has given it up. An order can only name who is present on the list."""
+    said, group = view.presence(name), view.group
+    if said is Presence.PRESENT:
+        return name not in excused(view)
+    unlisted = said is None and group is not None and (name in group.gone or group.operated)
+    return not (said is Presence.GONE or unlisted or view.orders)
 
 
 def _sign_of_life(view: View, memory: Memory, policy: Policy) -> str:

@@ -10,7 +10,7 @@ from msgspec import Struct, field
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
-    from eco.core.model import Id, Setup
+    from eco.core.model import DataSet, Id, Setup
     from eco.core.steps import Step
 
 
@@ -82,6 +82,8 @@ class Memory(Struct, frozen=True):
     """The last few that were the newest in the registry, and when each was first seen to be."""
     last_learners: tuple[str, ...] = ()
     """The names of the learners when a quorum was last seen to serve."""
+    offered: tuple[DataSet, ...] = ()
+    """What peers have last said that they hold, since a quorum was seen to serve."""
     elsewhere: tuple[str, ...] = ()
     """The peers that were last seen to keep this cluster's records in another store, while mine has no charter."""
     orders: Mapping[str, bool] = field(default_factory=dict)

@@ -12,7 +12,7 @@ from msgspec.structs import replace
 
 from eco.core import forgetting
 from eco.core.claims import RELAPSES
-from eco.core.model import Data, Running
+from eco.core.model import MEMBER, Data, DataSet, Holding, Running
 from eco.core.news import aloof
 from eco.core.sight import Known
 from eco.core.upkeep import is_slow
@@ -59,6 +59,7 @@ def remember(view: View, memory: Memory, policy: Policy) -> Memory:
         witnessed=(memory.witnessed or view.quorum_seen) and not _passed_by(view, asked),
         generations=_generations(view, memory),
         last_learners=tuple(sorted(map(view.name_of, view.learners))) if view.quorum_seen else memory.last_learners,
+        offered=_offered(view, memory),
         elsewhere=(view.elsewhere or memory.elsewhere) if view.charter is None else (),
         orders=_orders(view, memory),
         unrecorded=view.registry is None and (_served(view) or memory.unrecorded),
@@ -113,6 +114,19 @@ def _generations(view: View, memory: Memory) -> tuple[tuple[int, float], ...]:
     if view.charter is None or view.charter.number in dict(memory.generations):
         return memory.generations
     return (*memory.generations, (view.charter.number, view.o.now))[-RELAPSES:]
+
+
+def _offered(view: View, memory: Memory) -> tuple[DataSet, ...]:
+    """Who is silent, or may lack its volume, takes back nothing."""
+    if view.quorum_seen:
+        return ()
+    telling = {name: r for name, r in sorted(view.reports.items()) if r.holding is not Holding.LATE}
+    sets = [s for s in memory.offered if s.holder not in telling]
+    for name, r in telling.items():
+        if r.generation and r.last_index and not view.is_alien(r):
+            sets.append(DataSet(name, MEMBER, r.generation, r.incarnation, r.last_term, r.last_index))
+        sets += [replace(aside, holder=name) for aside in r.aside]
+    return tuple(sets) if view.registry is not None else memory.offered
 
 
 def _orders(view: View, memory: Memory) -> dict[str, bool]:

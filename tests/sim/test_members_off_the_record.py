@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+import pytest
+
 from eco.sim.stage import healthy
 from tests.sim.stories import (
     AVAILABLE,
@@ -12,6 +14,7 @@ from tests.sim.stories import (
     destroy,
     followers,
     founded,
+    frozen,
     generations,
     holds,
     isolate,
@@ -20,8 +23,10 @@ from tests.sim.stories import (
     told,
     wipe,
 )
+from tests.sim.test_restored_stores import recover
 
 if TYPE_CHECKING:
+    from eco.sim.machine import Machine
     from eco.sim.stage import Stage
 
 
@@ -94,3 +99,46 @@ def test_a_node_that_was_about_to_join_is_not_awaited_for_what_it_held_before_it
         await stage.until(healthy("abc"), WELL, "restored again")
 
     told("abc", story, loses=True)
+
+
+async def ahead_of_the_survivor(stage: Stage) -> tuple[Machine, Machine]:
+    """A learner that has just frozen the best log, and the only voter that is left, which never saw it join."""
+    cluster, behind = serving(stage), followers(stage)[0]
+    await stage.for_seconds(10)
+    stage.provider.desired = 4
+    learner = stage.add("d")
+    learner.start_agent()
+    await stage.until(lambda _: learner.process is not None, WELL, "joined", every=INSTANT)
+    isolate(stage, behind.name)
+    stage.store.down = "503"  # so it stays a learner
+    await stage.for_seconds(22)
+    await stage.until(lambda _: holds(learner, cluster.committed), WELL, "in step", every=INSTANT)
+    destroy(stage, {*"abc"} - {behind.name})
+    stage.network.heal()
+    stage.store.recover()
+    await stage.until(lambda _: frozen(learner)(stage) and frozen(behind)(stage), WELL, "frozen", every=INSTANT)
+    learner.set_paused(paused=True)  # as if its data took long to be made ready
+    await stage.for_seconds(40)
+    return learner, behind
+
+
+@pytest.mark.parametrize("listed", [True, False])
+@pytest.mark.parametrize("returns", [True, False])
+def test_a_learner_that_has_told_of_the_best_log_is_awaited_until_given_up(*, listed: bool, returns: bool) -> None:
+    async def story(stage: Stage) -> None:
+        learner, behind = await ahead_of_the_survivor(stage)
+
+        learner.listed = listed
+        isolate(stage, learner.name)
+        await stage.for_seconds(600)
+        assert generations(stage) == [1]
+
+        if returns:
+            stage.network.heal()
+            learner.list_again()
+            learner.set_paused(paused=False)
+        else:
+            await recover(stage, behind.name, *([learner.name] if listed else []))
+        await stage.until(founded(2), WELL, "recovered")
+
+    told("abc", story, loses=not returns)

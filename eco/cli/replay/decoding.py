@@ -16,6 +16,7 @@ from eco.core.decision import Lack, Memory, Situation
 from eco.core.model import (
     ArchiveView,
     Cluster,
+    DataSet,
     Disk,
     Group,
     Instance,
@@ -177,6 +178,7 @@ _MEMORY: dict[str, Read] = {
     "witnessed": _plain(bool),
     "generations": _plain(tuple[tuple[int, float], ...]),
     "last_learners": _plain(tuple[str, ...]),
+    "offered": _plain(tuple[DataSet, ...]),
     "elsewhere": _plain(tuple[str, ...]),
     "orders": _plain(dict[str, bool]),
     "unrecorded": _plain(bool),
