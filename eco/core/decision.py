@@ -96,6 +96,8 @@ class Memory(Struct, frozen=True):
     """Why the records, when they could last be read, kept my data from being started at all."""
     outvoted: str = ""
     """Why they had me leave it to others to start first, as disks were set back; until a quorum serves."""
+    committed: tuple[int, int] = (0, 0)
+    """The generation of my data, and the highest index that was called committed since a quorum was seen to serve."""
     leader_agent_silent_since: float | None = None
     alive: tuple[int, float] | None = None
     """The `alive` counter and when it was first seen at that value."""

@@ -37,27 +37,33 @@ def outvoted(view: View, memory: Memory, policy: Policy) -> str:
     if view.registry is None and unheard and waited < policy.gather_patience:
         return "neither the store nor every voter answers yet, and they may know more than my data does"
     mine = [voters for voters in sets if view.my_id in {v.member_id for v in voters}]
-    early = waited < policy.ticket_patience
-    lacks = any(not _may_start(view, voters, early=early) for voters in mine)
+    early, committed = waited < policy.ticket_patience, ever_committed(view, memory)
+    lacks = any(not _may_start(view, voters, committed, early=early) for voters in mine)
     if not mine:  # I may have been replaced, and my disk be from before that
-        lacks = view.logs.get(view.my_id, 0) < view.committed
+        lacks = view.logs.get(view.my_id, 0) < committed
     if not lacks:
         return ""
     if view.orders:
-        return f"entries up to {view.committed} were committed, and I lack some: who has them leads a recovery"
+        return f"entries up to {committed} were committed, and I lack some: who has them leads a recovery"
     patience = policy.unhealthy_member_ttl
-    if view.reverted:  # as in any recovery
+    if view.reverted or (mine and committed > view.committed):  # as in any recovery
         patience = inf if policy.recovery_waits else policy.recovery_patience
-    awaited = _awaited(view, patient=missed(view, memory) < patience)
-    return awaited or next((because for voters in mine if (because := _behind(view, voters))), "")
+    awaited = _awaited(view, committed, patient=missed(view, memory) < patience)
+    return awaited or next((because for voters in mine if (because := _behind(view, voters, committed))), "")
 
 
-def _may_start(view: View, voters: tuple[Voter, ...], *, early: bool) -> bool:
+def ever_committed(view: View, memory: Memory) -> int:
+    """The highest raft index that anything has called committed in this outage: who falls silent takes nothing back."""
+    generation, index = memory.committed
+    return max(view.committed, index if generation == view.generation else 0)
+
+
+def _may_start(view: View, voters: tuple[Voter, ...], committed: int, *, early: bool) -> bool:
     """Whether I lack nothing, or nobody who does was set back; or I am one of the fewer of these voters that lack
     something and may run: who runs already, then who comes first by name; not who is paused, or is not heard of soon.
     Nor who was set back, and is not needed.
     """
-    reach, committed, peers = view.logs, view.committed, _peers(view)
+    reach, peers = view.logs, _peers(view)
     runs = {r.member_id for r in peers if r.holding is Holding.RUNNING}
     paused = {r.member_id for r in _paused(view)}
     back = _spare(view, voters, runs, paused)
@@ -102,7 +108,7 @@ def _is_early(view: View, voters: tuple[Voter, ...], lacking: list[Voter]) -> bo
     return view.o.me in names[: majority(len(voters)) - 1] or view.o.me not in names
 
 
-def _behind(view: View, voters: tuple[Voter, ...]) -> str:
+def _behind(view: View, voters: tuple[Voter, ...], committed: int) -> str:
     """Nobody has everything who could lead or is awaited any more: then whoever has most of it leads."""
     here = [v for v in voters if v.member_id in view.logs and view.evidence(v) not in LOST]
     reach = {v.name: view.logs[v.member_id] for v in here}
@@ -112,16 +118,16 @@ def _behind(view: View, voters: tuple[Voter, ...]) -> str:
     if _is_early(view, voters, lacking):
         return ""
     leads = "is paused: run `eco resume` there" if most in paused else "leads first"
-    return f"entries up to {view.committed} were committed, and nobody has them: {most} has most of them, and {leads}"
+    return f"entries up to {committed} were committed, and nobody has them: {most} has most of them, and {leads}"
 
 
-def _awaited(view: View, *, patient: bool) -> str:
+def _awaited(view: View, committed: int, *, patient: bool) -> str:
     """Who has what I lack, or may have it: whoever is here with it and can lead is awaited for ever, who is silent only
     with some patience."""
-    lacks, voters = f"entries up to {view.committed} were committed, and I lack some", _voter_sets(view)[-1]
+    lacks, voters = f"entries up to {committed} were committed, and I lack some", _voter_sets(view)[-1]
     everyone = {v.member_id: v for each in _voter_sets(view) for v in each}.values()
     silent = sorted(v.name for v in everyone if v.member_id not in view.logs and view.evidence(v) not in LOST)
-    holders = sorted((r.paused, r.name) for r in _peers(view) if r.last_index >= view.committed)
+    holders = sorted((r.paused, r.name) for r in _peers(view) if r.last_index >= committed)
     able = [v for v in voters if v.member_id in view.logs and v.member_id not in view.reverted | {view.my_id}]
     if holders and (not silent or sum(view.evidence(v) not in LOST for v in able) >= majority(len(voters))):
         is_paused, name = holders[0]

@@ -66,6 +66,7 @@ def remember(view: View, memory: Memory, policy: Policy) -> Memory:
         rival=memory.rival if view.registry is None else view.rival,
         outdone=_outdone(view, memory),
         outvoted=_outvoted(view, memory, policy),
+        committed=_committed(view, memory),
         leader_agent_silent_since=_since(
             memory.leader_agent_silent_since, view.o.now, so=view.serving and not _leader_agent_lives(view)
         ),
@@ -155,6 +156,12 @@ def _outvoted(view: View, memory: Memory, policy: Policy) -> str:
     if view.charter is None:
         return memory.outvoted
     return forgetting.outvoted(view, memory, policy) if view.reverted else ""
+
+
+def _committed(view: View, memory: Memory) -> tuple[int, int]:
+    if view.quorum_seen:
+        return 0, 0
+    return (view.generation, forgetting.ever_committed(view, memory)) if view.generation else memory.committed
 
 
 def _is_moot(view: View) -> bool:

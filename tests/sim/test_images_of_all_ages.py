@@ -300,3 +300,33 @@ def test_images_await_who_has_everything_while_the_sign_of_life_reads_as_nonsens
         await stage.until(healthy("abc"), WELL, "well")
 
     told("abc", story, snapshots_every=100 * OFTEN)
+
+
+def test_young_images_await_who_has_told_them_of_more_and_falls_silent() -> None:
+    """No sign of life is younger than they are."""
+
+    async def story(stage: Stage) -> None:
+        await stage.for_seconds(15)
+        stage.store.down = "503"
+        before = await power_cycled(stage)
+        await stage.for_seconds(25)
+        holder = stage.machines["c"]
+        holder.set_paused(paused=True)
+        await stage.until(in_step("c"), WELL, "in step", every=INSTANT)
+        off(stage)
+        stage.store.recover()
+        put_back(stage, before, "ab")
+        on(stage, "c")
+        await stage.for_seconds(3)
+        on(stage, "ab")
+        await stage.for_seconds(30)
+
+        off(stage, "c")
+        await stage.for_seconds(600)
+
+        assert not serves(stage)
+        on(stage, "c")
+        holder.set_paused(paused=False)
+        await stage.until(healthy("abc"), WELL, "well")
+
+    told("abc", story, snapshots_every=100 * OFTEN)

@@ -185,6 +185,7 @@ _MEMORY: dict[str, Read] = {
     "rival": _plain(str),
     "outdone": _plain(str),
     "outvoted": _plain(str),
+    "committed": _plain(tuple[int, int]),
     "leader_agent_silent_since": _plain(float | None),
     "alive": _plain(tuple[int, float] | None),
     "lack": _plain(Lack),
