@@ -1,4 +1,5 @@
-"""What is carried from one tick to the next: since when something has been so.
+"""What is carried from one tick to the next: since when something has been so, and what was told against going on by
+a source that may fall silent (decision 49).
 
 Memory only ever delays an act. A fact that cannot be seen at this look resets its clock, so an
 agent that was restarted, or woke from a long pause, starts every patience anew.

@@ -782,4 +782,25 @@ FOUND = (
         "memory.outvoted",
         "tests/sim/test_images_of_all_ages.py::test_images_of_an_earlier_generation_are_not_started_by_a_store_that_fails",
     ),
+    mutant(
+        "found: a store that looks empty for a moment allows a birth",
+        "eco/core/seeding.py",
+        "charter is None and memory.generations and",
+        "False and",
+        "tests/sim/test_restored_stores.py::test_no_empty_cluster_is_born_while_the_store_looks_empty_for_a_moment",
+    ),
+    mutant(
+        "found: a learner with the best log is passed over when it is silent",
+        "eco/core/claims.py",
+        "or _fallen_silent(view, memory, policy)",
+        "",
+        "tests/sim/test_members_off_the_record.py::test_a_learner_that_has_told_of_the_best_log_is_awaited_until_given_up",
+    ),
+    mutant(
+        "found: who falls silent takes back what was committed",
+        "eco/core/forgetting.py",
+        "index if generation == view.generation else 0",
+        "0",
+        "tests/sim/test_images_of_all_ages.py::test_young_images_await_who_has_told_them_of_more_and_falls_silent",
+    ),
 )
