@@ -12,7 +12,7 @@ from eco.core.model import Presence
 from eco.sim.disk import Volume
 from eco.sim.ports import StageProvider
 from eco.sim.stage import healthy
-from tests.sim.stories import AVAILABLE, INSTANT, WELL, founded, leave_only, told, wipe
+from tests.sim.stories import AVAILABLE, INSTANT, WELL, founded, leave_only, sign_of_life, told, wipe
 from tests.sim.test_other_times import in_step, put_back
 from tests.sim.test_reverts_and_more import copied, off, on
 from tests.sim.test_set_back import OFTEN, images, power_cycled
@@ -195,13 +195,24 @@ async def store_fails(stage: Stage) -> None:
     stage.store.recover()
 
 
-def test_images_await_who_has_everything_beside_a_store_that_fails() -> None:
+@pytest.mark.parametrize("reverted", ["ab", "b"])
+def test_images_await_who_has_everything_beside_a_store_that_fails(reverted: str) -> None:
+    """a, where it is no image, lacks only what came after the last sign of life."""
+
     async def story(stage: Stage) -> None:
         before = await power_cycled(stage)
+        off(stage, "a")  # so that it does not lead: its successor would give a sign of life at once
+        await stage.for_seconds(10)
+        on(stage, "a")
         await stage.for_seconds(2 * OFTEN)
+        last = sign_of_life(stage)
+        await stage.until(lambda _: sign_of_life(stage) != last, WELL, "the next sign of life")
+        await stage.for_seconds(1)
+        off(stage, "a")
+        await stage.for_seconds(10)
         await stage.until(in_step("c"), WELL, "in step", every=INSTANT)
         off(stage)
-        put_back(stage, before, "ab")
+        put_back(stage, before, reverted)
         on(stage, "ab")
         await stage.for_seconds(30)
 
