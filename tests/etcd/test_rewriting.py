@@ -24,10 +24,10 @@ if TYPE_CHECKING:
     from tests.support import Addresses
 
 WRITES_UNTIL_HALTED = """
-import os, signal, sys
-signal.signal(signal.SIGCONT, lambda *_: sys.exit(0))
+import os, signal
+signal.pthread_sigmask(signal.SIG_BLOCK, {signal.SIGCONT})  # so that one that comes early is not missed
 os.write(os.open("large.1", os.O_WRONLY | os.O_CREAT), os.urandom(2 << 20))
-signal.pause()
+signal.sigwait({signal.SIGCONT})
 """
 
 
@@ -41,9 +41,10 @@ async def database(etcd_binaries: Binaries, addresses: Addresses, tmp_path: Path
 
 
 async def test_who_writes_in_bulk_is_halted_and_goes_on(tmp_path: Path) -> None:
-    writer = (sys.executable, "-c", WRITES_UNTIL_HALTED)
+    """It gives way to every other test that wants a processor."""
+    writer = (sys.executable, "-I", "-S", "-c", WRITES_UNTIL_HALTED)
     async with leashed(writer, place=tmp_path, log=tmp_path / "log", bulk="large.*") as process:
-        assert await asyncio.wait_for(process.wait(), 20) == 0
+        assert await asyncio.wait_for(process.wait(), 90) == 0
 
 
 @pytest.mark.parametrize("linked", [False, True])
