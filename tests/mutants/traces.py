@@ -424,12 +424,13 @@ TRACES = (
         'rival=""',
         f"{RESTORED}data_whose_number_another_cluster_holds_is_not_started_when_the_store_is_away",
     ),
-    mutant(
+    Mutant(
         "restored: a spare that has seen others serve is a witness",
-        SURVIVORS,
-        "return memory.witnessed and any(v.name == view.o.me and view.frozen(v) for vs in view.voter_sets for v in vs)",
-        "return memory.witnessed",
-        f"{RESTORED}who_waits_to_take_a_place_has_seen_others_serve_and_not_been_one_of_them",
+        (
+            Edit(SURVIVORS, "return memory.witnessed and any(", "return memory.witnessed or False and any("),
+            Edit(CLAIMS, "or _fallen_silent(view, memory, policy)", ""),
+        ),
+        (f"{RESTORED}who_waits_to_take_a_place_has_seen_others_serve_and_not_been_one_of_them",),
     ),
     mutant(
         "restored: what was read once counts for ever",
