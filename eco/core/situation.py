@@ -320,6 +320,24 @@ def _outlived(view: View, voter: Voter) -> str:
 
 def waiting_for_quorum(view: View, memory: Memory, policy: Policy) -> str:
     """No quorum, and it may come back."""
+    return _served_by_others(view) or _missed(view, memory, policy)
+
+
+def _unlisted(view: View) -> list[str]:
+    return [name for name in sorted(view.reports) if view.group and not view.presence(name)]
+
+
+def _served_by_others(view: View) -> str:
+    """What a second cluster sees that was pointed at the store of one that lives."""
+    serving = [name for name in _unlisted(view) if view.reports[name].serving]
+    if view.generation or not serving:
+        return ""
+    way_out = "list them; or, if this is another cluster, give it a store or a name of its own"
+    return f"the cluster in this store serves through {listed(serving)}, whom the provider does not list: {way_out}"
+
+
+def _missed(view: View, memory: Memory, policy: Policy) -> str:
+    """Who is awaited, and every way out."""
     voters = [v for v in (view.voter_sets or ((),))[-1] if v.name != view.o.me and not view.alive(v)]
     awaited = [v.name for v in voters]
     reason = unusable(view, policy)
@@ -336,7 +354,7 @@ def waiting_for_quorum(view: View, memory: Memory, policy: Policy) -> str:
     for voter in voters:
         if volumes := view.group.kept.get(voter.name) if view.group else None:
             whom = f"{whom}; {voter.name} has ended without its {listed([*volumes])}, which {_outlived(view, voter)}"
-    whom += "".join(f"; {name} ({UNLISTED})" for name in sorted(view.reports) if view.group and not view.presence(name))
+    whom += "".join(f"; {name} ({UNLISTED})" for name in _unlisted(view))
     if view.bare:
         whom = f"{whom}; {BARE}"
     if view.guest:

@@ -221,7 +221,7 @@ def test_a_second_cluster_on_the_same_store_waits_and_says_so(hasty: Fleet, new_
 
     intruder.start()
 
-    intruder["x"].explains("sign of life|lived|holds data|something answers", WAITS)
+    intruder["x"].explains("serves through a, b and c.*a store or a name of its own", WAITS)
     unclaimed(hasty, LONGER)
     assert not any(node.etcd_pid() for node in intruder.nodes.values())
     hasty.healthy(within=10)
