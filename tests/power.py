@@ -25,7 +25,7 @@ def mounted(point: Path) -> Iterator[Callable[[], None]]:
     with image.open("wb") as file:
         file.truncate(8 << 20)
     if not (_ran("mkfs.ext4", "-q", image) and _ran("mount", "-o", "loop", image, point)):
-        pytest.skip("no loop devices here")
+        pytest.skip("a power cut needs Linux, mkfs.ext4, and the right to mount a loop device")
 
     def cut() -> None:
         shutil.copyfile(image, left)

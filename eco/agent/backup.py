@@ -132,7 +132,7 @@ class Backups:
         self._doubted: frozenset[Id] = frozenset()
         self._doubted_at: float | None = None
         self.passed: Snapshot | None = None
-        """As `Upkeep` has them."""
+        """As `Upkeep` has it."""
 
     # ------------------------------------------------------------ the chore
 

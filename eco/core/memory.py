@@ -122,13 +122,15 @@ def _offered(view: View, memory: Memory) -> tuple[DataSet, ...]:
     """Who is silent, or may lack its volume, takes back nothing."""
     if view.quorum_seen:
         return ()
+    if view.registry is None:
+        return memory.offered
     telling = {name: r for name, r in sorted(view.reports.items()) if r.holding is not Holding.LATE}
     sets = [s for s in memory.offered if s.holder not in telling]
     for name, r in telling.items():
         if r.generation and r.last_index and not view.is_alien(r):
             sets.append(DataSet(name, MEMBER, r.generation, r.incarnation, r.last_term, r.last_index))
         sets += [replace(aside, holder=name) for aside in r.aside]
-    return tuple(sets) if view.registry is not None else memory.offered
+    return tuple(sets)
 
 
 def _orders(view: View, memory: Memory) -> dict[str, bool]:

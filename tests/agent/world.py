@@ -614,15 +614,12 @@ def write(path: Path, content: bytes) -> None:
     path.write_bytes(content)
 
 
-def database(
-    index: int = 1, revision: int = 7, members: Sequence[m.Member] = (), *, term: int = 1, version: str = ""
-) -> bytes:
-    """A database that has applied the log up to `index`, of these members, which have agreed on `version`."""
+def database(index: int = 1, revision: int = 7, members: Sequence[m.Member] = (), *, term: int = 1) -> bytes:
+    """A database that has applied the log up to `index`, of these members."""
     file = bbolt.File()
     listed = [bbolt.member(int(each.id, 16), learner=each.is_learner) for each in members]
     meta = [("consistent_index", bbolt.number(index)), ("term", bbolt.number(term))]
     buckets = {
-        **({b"cluster": bbolt.inline([(b"clusterVersion", version.encode())])} if version else {}),
         b"key": bbolt.inline([(bbolt.revision(revision), b"")]),
         b"members": bbolt.inline(sorted(listed)),
         b"meta": bbolt.inline((name.encode(), value) for name, value in meta),

@@ -16,6 +16,7 @@ from tests.sim.stories import AVAILABLE, INSTANT, WELL, founded, leave_only, sig
 from tests.sim.test_other_times import in_step, put_back
 from tests.sim.test_reverts_and_more import copied, off, on
 from tests.sim.test_set_back import OFTEN, images, power_cycled
+from tests.sim.test_two_images import reverted
 from tests.sim.test_who_had_come_how_far import serves
 
 if TYPE_CHECKING:
@@ -59,11 +60,7 @@ def test_an_image_that_leaves_elects_no_other_image(leaves: str) -> None:
     """Its etcd is started, so that it can be removed in order."""
 
     async def story(stage: Stage) -> None:
-        before = await power_cycled(stage)
-        await stage.for_seconds(2 * OFTEN)
-        await stage.until(in_step("c"), WELL, "in step", every=INSTANT)
-        off(stage)
-        put_back(stage, before, "ab")
+        await reverted(stage)
         stage.provider.desired = 2
         stage.machines[leaves].presence = Presence.LEAVING
         on(stage)
@@ -195,8 +192,8 @@ async def store_fails(stage: Stage) -> None:
     stage.store.recover()
 
 
-@pytest.mark.parametrize("reverted", ["ab", "b"])
-def test_images_await_who_has_everything_beside_a_store_that_fails(reverted: str) -> None:
+@pytest.mark.parametrize("names", ["ab", "b"])
+def test_images_await_who_has_everything_beside_a_store_that_fails(names: str) -> None:
     """a, where it is no image, lacks only what came after the last sign of life."""
 
     async def story(stage: Stage) -> None:
@@ -212,7 +209,7 @@ def test_images_await_who_has_everything_beside_a_store_that_fails(reverted: str
         await stage.for_seconds(10)
         await stage.until(in_step("c"), WELL, "in step", every=INSTANT)
         off(stage)
-        put_back(stage, before, reverted)
+        put_back(stage, before, names)
         on(stage, "ab")
         await stage.for_seconds(30)
 
@@ -273,11 +270,7 @@ def test_images_of_an_earlier_generation_are_not_started_by_a_store_that_fails()
 
 def test_images_that_hear_each_other_wait_for_a_store_that_is_late() -> None:
     async def story(stage: Stage) -> None:
-        before = await power_cycled(stage)
-        await stage.for_seconds(2 * OFTEN)
-        await stage.until(in_step("c"), WELL, "in step", every=INSTANT)
-        off(stage)
-        put_back(stage, before, "ab")
+        await reverted(stage)
 
         stage.store.down = "503"
         on(stage, "ab")
@@ -294,11 +287,7 @@ def test_images_that_hear_each_other_wait_for_a_store_that_is_late() -> None:
 
 def test_images_await_who_has_everything_while_the_sign_of_life_reads_as_nonsense() -> None:
     async def story(stage: Stage) -> None:
-        before = await power_cycled(stage)
-        await stage.for_seconds(2 * OFTEN)
-        await stage.until(in_step("c"), WELL, "in step", every=INSTANT)
-        off(stage)
-        put_back(stage, before, "ab")
+        await reverted(stage)
         on(stage, "ab")
         await stage.for_seconds(30)
 

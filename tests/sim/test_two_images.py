@@ -23,13 +23,13 @@ if TYPE_CHECKING:
     from eco.sim.stage import Stage
 
 
-async def reverted(stage: Stage, *, replaced: bool = False) -> None:
-    """All are off; a and b are from images of ten minutes ago, of before they joined anew perhaps."""
-    before = await (renewed(stage, "ab") if replaced else power_cycled(stage))
+async def reverted(stage: Stage, names: str = "ab", *, replaced: bool = False) -> None:
+    """All are off; these are from images of ten minutes ago, of before they joined anew perhaps."""
+    before = await (renewed(stage, names) if replaced else power_cycled(stage))
     await stage.for_seconds(2 * OFTEN)
     await stage.until(in_step("c"), WELL, "in step", every=INSTANT)
     off(stage)
-    put_back(stage, before, "ab")
+    put_back(stage, before, names)
 
 
 @pytest.mark.parametrize("replaced", [False, True])
@@ -133,11 +133,7 @@ def test_what_an_image_has_forgotten_may_lie_on_the_one_that_is_silent(policy: P
     """c has what the last sign of life tells of; what came after it, b alone may have."""
 
     async def story(stage: Stage) -> None:
-        before = await power_cycled(stage)
-        await stage.for_seconds(2 * OFTEN)
-        await stage.until(in_step("c"), WELL, "in step", every=INSTANT)
-        off(stage)
-        put_back(stage, before, "a")
+        await reverted(stage, "a")
         on(stage, "ac")
         await stage.for_seconds(LONG)
         assert "a: DORMANT" in stage.scene()
