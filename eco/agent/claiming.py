@@ -26,6 +26,7 @@ from eco.core.model import (
     Restored,
     Running,
     Side,
+    Snapshot,
     Stamp,
     Verdict,
 )
@@ -117,8 +118,14 @@ class Claiming(Struct, frozen=True):
         beyond = highest_revision(view, step.number, BUMP)
         spares = preceding(view, step.source) if isinstance(step.source, DataSet) else ()
         wary = Holding.DAMAGED in {view.holding, *(report.holding for report in view.reports.values())}
+        wary |= isinstance(source, Snapshot) and self._of_another_etcd(source)
         await self.world.restoring.begin(Job(side, source, o.me, peer_url, beyond, spares, wary))
         return f"generation {step.number} is being made ready from {side.source}"
+
+    def _of_another_etcd(self, snapshot: Snapshot) -> bool:
+        """Whether another minor version has written it. etcdutl restores what its etcd then refuses: 3.7's for 3.6."""
+        mine = self.world.binaries.version
+        return snapshot.etcd_version != "" and not snapshot.etcd_version.startswith(f"{mine.major}.{mine.minor}.")
 
     def _place(self, source: DataSet, disk: Disk) -> Path:
         """Where the data set lies: a swap that was cut short has set my own aside already."""

@@ -18,6 +18,7 @@ from msgspec.structs import replace
 
 from eco.agent.act import IRREVERSIBLE, Actor
 from eco.agent.address import places
+from eco.agent.cautions import Keeper
 from eco.agent.chores import Herald, Pulse, Records, watch_provider
 from eco.agent.journal import BEGINS, Ticked, gist
 from eco.agent.look import DEADLINE, HASTE, Looker
@@ -64,7 +65,7 @@ HEARD_WITHIN, HEARD_MOST = 5.0, 25
 @dataclass
 class Loop:
     """One agent's life. `show` publishes a decision, `noted` keeps where the instances are, `intent` is
-    what people asked."""
+    what people asked, `cautions` what its next life will know."""
 
     world: World
     policy: Policy
@@ -73,6 +74,7 @@ class Loop:
     show: Callable[[Observation, Decision, float], None]
     noted: Callable[[tuple[Instance, ...]], None]
     intent: Intent = Intent()  # noqa: RUF009 - a frozen value
+    cautions: Keeper = field(default_factory=Keeper)
     memory: Memory = field(default_factory=Memory)
 
     def __post_init__(self) -> None:
@@ -191,6 +193,7 @@ class Loop:
         o = self._seen = revival or await self.looker.look(self.intent, self._deadline(), urgent=news)
         if isinstance(o.mine, Known) and o.mine.value.readable:
             self.pulse.served_at = o.now
+        self.memory = self.cautions.recall(self.memory, o)
         ticked = self._decide(o)
         self._publish(o, ticked.decision, self.world.now() - began)
         self.records.keep(o, tasks, self.memory)
@@ -201,6 +204,7 @@ class Loop:
             self.dismissed = True
             self._stop()
         if isinstance(ticked.decision.step, Hold):
+            self.cautions.keep(self.memory, o)
             self.journal.waited(ticked, o, self.world.wall())
             self._failures = 0
             return False

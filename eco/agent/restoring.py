@@ -120,7 +120,8 @@ class Job:
     `name` and `peer_url` are its member's. Each look finds the rest anew, which makes no other job of it: `beyond` is
     the highest revision that clients may have seen, `spares` are snapshots that a data set's log may go on from,
     should its own database be garbage, None while they are not known. `wary`: etcd has died of somebody's data, which
-    may have been made of this very source; so nothing is made ready that etcd was not seen to start on.
+    may have been made of this very source, or another version has written the snapshot; so nothing is made ready that
+    etcd was not seen to start on.
     """
 
     side: Side

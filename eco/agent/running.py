@@ -16,7 +16,7 @@ from functools import partial
 from typing import TYPE_CHECKING
 
 from eco import __version__
-from eco.agent import address, signing, watchdog
+from eco.agent import address, cautions, signing, watchdog
 from eco.agent.access import Access
 from eco.agent.assembly import assemble, common_name, names
 from eco.agent.backup import Backups, policies
@@ -118,6 +118,7 @@ class Agent:
             show=self._show,
             noted=lambda instances: address.note(self._group_file, instances),
             intent=Intent(paused=self._data.paused),
+            cautions=cautions.on_disk(self._data.path / "eco" / "cautions.json", config),
         )
         self._backups = Backups(
             self._world,

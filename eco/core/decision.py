@@ -50,7 +50,8 @@ class Lack(Struct, frozen=True):
 class Memory(Struct, frozen=True):
     """What the next tick needs of the earlier ones; all times on the observation's clock.
 
-    It only ever delays an act: a fresh `Memory()` (an agent that was restarted) is always safe.
+    It only ever delays an act. An agent that was restarted begins with a fresh one, and what `eco.agent.cautions` has
+    kept.
     """
 
     looked: float | None = None

@@ -15,6 +15,7 @@ from eco.core import forgetting
 from eco.core.claims import RELAPSES
 from eco.core.model import MEMBER, Data, DataSet, Holding, Running
 from eco.core.news import aloof
+from eco.core.seeding import vanished
 from eco.core.sight import Known
 from eco.core.upkeep import is_slow
 from eco.core.view import Evidence
@@ -246,8 +247,8 @@ def _has_moved(before: tuple[int, float] | None, alive: tuple[int, float] | None
 
 def _alive(view: View, memory: Memory) -> tuple[int, float] | None:
     """The counter, and since when it stands still. Time in which the registry could not be asked counts against that:
-    who serves may not have been able to beat either."""
-    if view.registry is None:
+    who serves may not have been able to beat either. One that has lost its charters tells nothing, but to an order."""
+    if view.registry is None or (vanished(view, memory) and not view.orders):
         if memory.alive is None or memory.looked is None:
             return memory.alive
         counter, since = memory.alive

@@ -106,18 +106,23 @@ def may_have_served(view: View) -> str:
     return f"generation {charter.number} may have served on {listed(begun)}" if quorate else ""
 
 
+def vanished(view: View, memory: Memory) -> int:
+    """The generation whose charter I have seen in a store that is not seen to have any now; 0 for none."""
+    return memory.generations[-1][0] if memory.generations and view.charter is None else 0
+
+
 def _earlier_life(view: View, memory: Memory, policy: Policy) -> str:
     """Why an earlier charter forbids a birth. It does not when that generation died at once, and every founder is
     proven lost."""
     charter, registry = view.charter, view.registry
     if any(order.accept_data_loss for order in view.orders):
         return unwatched_word(view, memory, policy)
+    anew = "or begin an empty cluster: eco recover --accept-data-loss"
     if elsewhere := sorted({*memory.elsewhere, *(name for r in view.reports.values() for name in r.elsewhere)}):
-        remedy = "give this node that store; or, to begin an empty cluster, restart eco on every node"
-        return f"{listed(elsewhere)} had the records of this cluster in another store: {remedy}"
-    if charter is None and memory.generations and not (registry is not None and registry.snapshots):
-        remedy = "mount it; or, to begin an empty cluster, restart eco on every node"
-        return f"the store had the charter of generation {memory.generations[-1][0]}, and has none now: {remedy}"
+        return f"{listed(elsewhere)} had the records of this cluster in another store: give this node that one; {anew}"
+    number = max([vanished(view, memory), *(r.vanished for r in view.reports.values())])
+    if charter is None and number and not (registry is not None and registry.snapshots):
+        return f"the store had the charter of generation {number}, and has none now: mount it; {anew}"
     if charter is None or registry is None:
         beaten = registry is not None and registry.alive.counter > 0
         return "a cluster has lived under this registry, which has lost its charter" if beaten else ""

@@ -194,7 +194,8 @@ def unstartable(view: View, memory: Memory, policy: Policy) -> str:
 def _recalled(view: View, memory: Memory) -> str:
     """Only the records tell that a disk was set back, and a store that fails does not take back what they have told."""
     told = memory.outdone or memory.outvoted
-    return f"awaiting the records in the store, by which {told}" if told and view.charter is None else ""
+    way_out = "to go on without them, stop eco and delete eco/cautions.json in the data directory"
+    return f"awaiting the records in the store ({way_out}), by which {told}" if told and view.charter is None else ""
 
 
 def unusable(view: View, policy: Policy) -> str:

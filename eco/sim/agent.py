@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING
 
 from eco.agent.backup import Backups
 from eco.agent.care import Care
+from eco.agent.cautions import NONE, Cautions, Keeper
 from eco.agent.journal import Journal, gist
 from eco.agent.loop import Loop
 from eco.agent.restoring import Restoring
@@ -95,6 +96,7 @@ class Agent:
             show=self._show,
             noted=self._noted,
             intent=Intent(paused=machine.volume.paused),
+            cautions=Keeper(self._cautions, self._cautioned),
         )
         self.backups = Backups(
             self.world, Schedule(interval=stage.snapshots_every), Retention(), self.loop.has_news, self.loop.wake
@@ -224,6 +226,14 @@ class Agent:
 
     def _noted(self, instances: tuple[Instance, ...]) -> None:
         self.machine.volume.known = instances
+
+    def _cautions(self) -> Cautions:
+        store, cautions = self.machine.volume.cautions
+        return cautions if store is self.machine.store else NONE
+
+    def _cautioned(self, cautions: Cautions) -> None:
+        if not self.machine.volume.trouble:
+            self.machine.volume.cautions = self.machine.store, cautions
 
     def _show(self, o: Observation, decision: Decision, seconds: float) -> None:
         view = view_of(o)

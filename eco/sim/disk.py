@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, Protocol
 
 from msgspec.structs import replace
 
+from eco.agent.cautions import NONE, Cautions
 from eco.core.model import MEMBER, Data, DataSet, Disk, Restored, Stamp
 from eco.errors import Bug, Corrupt, Unavailable
 
@@ -59,6 +60,8 @@ class Volume:
     sides: dict[int, Side] = field(default_factory=dict)
     known: tuple[Instance, ...] = ()
     """`eco/group.json`."""
+    cautions: tuple[object, Cautions] = (None, NONE)
+    """`eco/cautions.json`, and the store that it is about."""
     tried: Setup | None = None
     """`eco/tried.json`."""
     paused: bool = False
@@ -82,7 +85,7 @@ class Volume:
     def wipe(self) -> None:
         """Nothing is on it any more."""
         self.stamp, self.files, self.known, self.paused = None, None, (), False
-        self.asides, self.sides, self.blank = {}, {}, False
+        self.asides, self.sides, self.blank, self.cautions = {}, {}, False, (None, NONE)
 
     def mend(self) -> None:
         """It is well."""

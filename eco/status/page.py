@@ -30,6 +30,7 @@ from eco.core.model import (
     Work,
 )
 from eco.core.renewal import unfit
+from eco.core.seeding import vanished
 from eco.core.sight import Known, Unknown
 from eco.core.speech import in_force, is_clear, is_equipped
 from eco.core.survivors import offered
@@ -300,6 +301,7 @@ def _report(o: Observation, d: Decision, holding: Holding, *, volume: str, waiti
         adrift=view.adrift,
         listed=view.wanted,
         elsewhere=d.memory.elsewhere,
+        vanished=vanished(view, d.memory),
         suspects=o.upkeep.suspects,
         judges=o.upkeep.judges,
         quota=view.quota,

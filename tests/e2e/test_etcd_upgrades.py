@@ -13,7 +13,7 @@ from eco.etcd import install
 from tests.e2e.gateway import CLIENT_PORT
 from tests.e2e.harness import UNHEALTHY_TTL, Fleet, Node
 from tests.e2e.patience import CROWDED, eventually, throughout
-from tests.e2e.recovery import others
+from tests.e2e.recovery import check_loss, destroy, newest, others, recovered
 from tests.e2e.test_new_settings import ALL_IN_TURN, has
 
 if TYPE_CHECKING:
@@ -163,3 +163,41 @@ def test_an_etcd_that_skips_a_minor_version_is_not_started_row47(new_fleet: Call
     runs(fleet, node, NEW)
     fleet.healthy(within=20)
     assert fleet.ids() == ids
+
+
+def lost_with(fleet: Fleet, version: str) -> float:
+    """All disks are lost after a snapshot, and the machines that come have this etcd; since when."""
+    fleet.ledger.flowing()
+    fleet.leader().ask("snapshot")
+    since = destroy(fleet.nodes.values())
+    for node in fleet.nodes.values():
+        runs(fleet, node, version)
+    return since
+
+
+def test_an_etcd_that_is_older_than_the_snapshot_founds_nothing_and_says_which_is_needed(
+    new_fleet: Callable[..., Fleet],
+) -> None:
+    fleet = new_fleet(extra={"etcd": {"binary": binary(NEWEST)}}).born()
+    number, cluster = newest(fleet)
+
+    since = lost_with(fleet, NEW)
+    fleet["a"].says("etcd 3.7 or 3.8 is needed for this data", within=20)
+    assert newest(fleet) == (number, cluster)
+
+    for node in reversed(fleet.nodes.values()):
+        runs(fleet, node, NEWEST)
+    check_loss(fleet, recovered(fleet, since, number + 1, within=90), cluster)
+
+
+@pytest.mark.parametrize(("then", "now"), [(OLD, NEWEST), (NEW, OLD)])
+def test_a_snapshot_of_another_etcd_is_recovered_from_where_this_one_runs_on_it(
+    new_fleet: Callable[..., Fleet], then: str, now: str
+) -> None:
+    fleet = new_fleet(extra={"etcd": {"binary": binary(then)}}).born()
+    number, cluster = newest(fleet)
+
+    since = lost_with(fleet, now)
+
+    check_loss(fleet, recovered(fleet, since, number + 1), cluster)
+    assert all(has(node, binary(now)) for node in fleet.nodes.values())

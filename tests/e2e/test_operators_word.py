@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import shutil
 import subprocess
 import sys
 from typing import TYPE_CHECKING, Any
@@ -10,8 +11,8 @@ from typing import TYPE_CHECKING, Any
 import pytest
 
 from eco.core.claims import RELAPSES
-from tests.e2e.patience import eventually
-from tests.e2e.recovery import QUICK, check_loss, damage, others, power_off, recovered, revive
+from tests.e2e.patience import eventually, throughout
+from tests.e2e.recovery import QUICK, check_loss, damage, destroy, others, power_off, recovered, revive, snapshots
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -156,3 +157,28 @@ def test_a_founder_that_ruins_every_generation_waits_and_a_person_can_end_that(n
     given = recover(node, "--yes")
     assert given.stdout.endswith(f"Generation {RELAPSES + 1} serves.\n"), given.stdout + given.stderr
     assert sorted(node.etcd.everything("of/")) == [f"of/{number}" for number in range(1, RELAPSES + 1)]
+
+
+def test_no_reboot_but_a_persons_word_begins_an_empty_cluster_in_a_store_that_looks_empty(
+    new_fleet: Callable[..., Fleet],
+) -> None:
+    fleet = new_fleet(extra=QUICK)
+    fleet.start()
+    fleet.healthy(within=WAITS)
+    eventually(lambda: any(fleet.store.rglob("alive.json")), WAITS, "a sign of life")
+    destroy(fleet.nodes.values())
+    for file in snapshots(fleet, unfinished=True):
+        shutil.rmtree(file.parent, ignore_errors=True)
+    fleet.start()
+    for node in fleet.nodes.values():
+        node.shows("BEREFT", WAITS)
+
+    power_off(fleet.nodes.values())
+    for each in fleet.store.iterdir():
+        shutil.rmtree(each)
+    revive(fleet.nodes.values())
+
+    fleet["a"].says("the store had the charter of generation 1, and has none now", within=WAITS)
+    throughout(lambda: not any(fleet.store.rglob("charters/*")), 5, "nothing is founded")
+    assert recover(fleet["b"], "--accept-data-loss", "--yes").returncode == 0
+    fleet.healthy(within=WAITS)

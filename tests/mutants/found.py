@@ -785,7 +785,7 @@ FOUND = (
     mutant(
         "found: a store that looks empty for a moment allows a birth",
         "eco/core/seeding.py",
-        "charter is None and memory.generations and",
+        "charter is None and number and",
         "False and",
         "tests/sim/test_restored_stores.py::test_no_empty_cluster_is_born_while_the_store_looks_empty_for_a_moment",
     ),
@@ -802,5 +802,26 @@ FOUND = (
         "index if generation == view.generation else 0",
         "0",
         "tests/sim/test_images_of_all_ages.py::test_young_images_await_who_has_told_them_of_more_and_falls_silent",
+    ),
+    mutant(
+        "found: an agent that begins anew forgets what it was told",
+        "eco/agent/loop.py",
+        "self.cautions.recall(self.memory, o)",
+        "self.memory",
+        "tests/sim/test_images_of_all_ages.py::test_an_image_of_when_it_was_alone_is_not_started_by_a_store_that_fails",
+    ),
+    mutant(
+        "found: a peer's word of a charter that has vanished does not count",
+        "eco/core/seeding.py",
+        "r.vanished for",
+        "0 for",
+        "tests/sim/test_restored_stores.py::test_no_empty_cluster_is_born_while_the_store_looks_empty_for_a_moment",
+    ),
+    mutant(
+        "found: a store that was away is a sign of life",
+        "eco/core/memory.py",
+        "(vanished(view, memory) and not view.orders)",
+        "False",
+        "tests/sim/test_restored_stores.py::test_a_store_that_was_away_for_a_moment_is_no_sign_of_life",
     ),
 )

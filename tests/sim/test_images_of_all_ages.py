@@ -186,8 +186,16 @@ def test_who_was_off_and_an_image_wait_for_no_damaged_disk() -> None:
     told("abc", story, snapshots_every=100 * OFTEN)
 
 
-async def store_fails(stage: Stage) -> None:
+def reboot(stage: Stage, names: str) -> None:
+    off(stage, names)
+    on(stage, names)
+
+
+async def store_fails(stage: Stage, rebooting: str) -> None:
+    """For half a minute, and as long again after these machines have rebooted."""
     stage.store.down = "503"
+    await stage.for_seconds(30)
+    reboot(stage, rebooting)
     await stage.for_seconds(30)
     stage.store.recover()
 
@@ -213,7 +221,7 @@ def test_images_await_who_has_everything_beside_a_store_that_fails(names: str) -
         on(stage, "ab")
         await stage.for_seconds(30)
 
-        await store_fails(stage)
+        await store_fails(stage, "ab")
         assert not serves(stage)
 
         stage.store.down = "503"
@@ -237,7 +245,7 @@ def test_an_image_of_when_it_was_alone_is_not_started_by_a_store_that_fails() ->
         on(stage, "a")
         await stage.for_seconds(30)
 
-        await store_fails(stage)
+        await store_fails(stage, "a")
 
         on(stage, "bc")
         await stage.until(healthy("abc"), WELL, "well")
@@ -260,7 +268,7 @@ def test_images_of_an_earlier_generation_are_not_started_by_a_store_that_fails()
         on(stage, "ab")
         await stage.for_seconds(6)
 
-        await store_fails(stage)
+        await store_fails(stage, "ab")
 
         on(stage, "c")
         await stage.until(healthy("abc"), WELL, "well again")
@@ -322,7 +330,9 @@ def test_young_images_await_who_has_told_them_of_more_and_falls_silent() -> None
         await stage.for_seconds(30)
 
         off(stage, "c")
-        await stage.for_seconds(600)
+        await stage.for_seconds(300)
+        reboot(stage, "ab")
+        await stage.for_seconds(300)
 
         assert not serves(stage)
         on(stage, "c")

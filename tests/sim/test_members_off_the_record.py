@@ -130,7 +130,9 @@ def test_a_learner_that_has_told_of_the_best_log_is_awaited_until_given_up(*, li
 
         learner.listed = listed
         isolate(stage, learner.name)
-        await stage.for_seconds(600)
+        await stage.for_seconds(300)
+        behind.kill_agent()
+        await stage.for_seconds(300)
         assert generations(stage) == [1]
 
         if returns:

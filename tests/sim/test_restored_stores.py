@@ -23,6 +23,7 @@ from tests.sim.stories import (
     SEED,
     WELL,
     destroy,
+    founded,
     frozen,
     generations,
     isolate,
@@ -572,8 +573,10 @@ def test_a_store_that_fails_for_a_moment_makes_nobody_wait_for_a_machine_that_ne
     assert generations(told("abc", story)) == [1, 2]
 
 
-def test_no_empty_cluster_is_born_while_the_store_looks_empty_for_a_moment() -> None:
-    """Two volumes are late and the third is wiped, so that no stamp tells of the registry."""
+@pytest.mark.parametrize(("restarted", "wiped"), [("", ""), ("abc", ""), ("", "a")])
+def test_no_empty_cluster_is_born_while_the_store_looks_empty_for_a_moment(restarted: str, wiped: str) -> None:
+    """Two volumes are late and the third is wiped, so that no stamp tells of the registry. Meanwhile agents begin anew,
+    or the first by name does on an empty disk."""
 
     async def story(stage: Stage) -> None:
         await stage.for_seconds(30)
@@ -582,6 +585,10 @@ def test_no_empty_cluster_is_born_while_the_store_looks_empty_for_a_moment() -> 
         await stage.for_seconds(30)
 
         mounted, stage.store.objects = stage.store.objects, {}
+        for name in restarted:
+            stage.machines[name].kill_agent()
+        for name in wiped:
+            wipe(stage.machines[name])
         await stage.for_seconds(60)
         stage.store.objects = mounted
 
@@ -590,3 +597,21 @@ def test_no_empty_cluster_is_born_while_the_store_looks_empty_for_a_moment() -> 
         await stage.until(healthy("abc"), WELL, "well")
 
     told("abc", story)
+
+
+def test_a_store_that_was_away_for_a_moment_is_no_sign_of_life() -> None:
+    async def story(stage: Stage) -> None:
+        await stage.for_seconds(100)
+        mounted = stage.store.objects
+        stage.store.objects = {key: data for key, data in mounted.items() if "/snapshots/" not in key}
+        for machine in stage.machines.values():
+            wipe(machine)
+        await stage.for_seconds(30)
+
+        stage.store.objects = {}
+        await stage.for_seconds(10)
+        stage.store.objects = mounted
+
+        await stage.until(founded(2), 30, "recovered")
+
+    told("abc", story, loses=True)

@@ -1,0 +1,102 @@
+"""What spoke against going on, kept for the agent's next life: `eco/cautions.json` (decision 49).
+
+A node that reboots in an outage may find the store, or a peer, silent that had told it to wait. All that is kept here
+only ever holds a step back, and gives way to what its source says next. Without the file an agent knows what a new one
+does.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from hashlib import sha256
+from typing import TYPE_CHECKING
+
+from msgspec import Struct, field
+from msgspec.structs import asdict, replace
+
+from eco.agent import remembered
+from eco.core.model import DataSet, Running
+from eco.core.sight import Known
+from eco.core.view import view_of
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+    from pathlib import Path
+
+    from eco.config import Config
+    from eco.core.decision import Memory
+    from eco.core.model import Observation
+
+WHAT = "What spoke against going on"
+
+
+class Cautions(Struct, frozen=True):
+    """The parts of `Memory` that have these names, and rest on no clock; `generation` is the last of its
+    `generations`."""
+
+    generation: int = 0
+    last_learners: tuple[str, ...] = ()
+    offered: tuple[DataSet, ...] = ()
+    elsewhere: tuple[str, ...] = ()
+    orders: dict[str, bool] = field(default_factory=dict)
+    unrecorded: bool = False
+    rival: str = ""
+    outdone: str = ""
+    outvoted: str = ""
+    committed: tuple[int, int] = (0, 0)
+
+
+NONE = Cautions()
+
+
+@dataclass
+class Keeper:
+    """Carries cautions between memory and the data directory, which `read` and `write` reach."""
+
+    read: Callable[[], Cautions] = Cautions
+    write: Callable[[Cautions], None] = lambda _: None
+    _disk: str = ""
+    """The incarnation of the directory that was read: a volume may be mounted late, or wiped."""
+    _kept: Cautions = NONE
+
+    def recall(self, memory: Memory, o: Observation) -> Memory:
+        """The memory, and where that knows nothing, what a directory that is new to me does."""
+        if not isinstance(o.disk, Known) or o.disk.value.stamp.incarnation == self._disk:
+            return memory
+        self._disk, self._kept = o.disk.value.stamp.incarnation, self.read()
+        mine, none = asdict(_of(memory)), asdict(NONE)
+        news = {name: value for name, value in asdict(self._kept).items() if mine[name] == none[name]}
+        generation = news.pop("generation", 0)
+        return replace(memory, **news, generations=((generation, o.now),) if generation else memory.generations)
+
+    def keep(self, memory: Memory, o: Observation) -> None:
+        """Write what has changed. An election needs the disk, and how far logs reach changes in it at every look."""
+        now = _of(memory)
+        if isinstance(o.process, Running) and not view_of(o).quorum_seen:
+            now = replace(now, offered=self._kept.offered, committed=self._kept.committed)
+        if isinstance(o.disk, Known) and now != self._kept:
+            self._kept = now
+            self.write(now)
+
+
+def _of(memory: Memory) -> Cautions:
+    same = {name: getattr(memory, name) for name in Cautions.__struct_fields__ if name != "generation"}
+    return Cautions(generation=memory.generations[-1][0] if memory.generations else 0, **same)
+
+
+class _File(Struct, frozen=True):
+    store: str
+    cautions: Cautions
+
+
+def on_disk(path: Path, config: Config) -> Keeper:
+    """The keeper of this file. What was learnt under another cluster's name or store does not count: a person has put
+    that right."""
+    named = (config.cluster, config.snapshot.provider, sorted(config.snapshot.settings.items()))
+    store = sha256(repr(named).encode()).hexdigest()
+
+    def read() -> Cautions:
+        kept = remembered.recall(_File, path, WHAT)
+        return kept.cautions if kept is not None and kept.store == store else NONE
+
+    return Keeper(read, lambda cautions: remembered.remember(path, _File(store, cautions), WHAT))
