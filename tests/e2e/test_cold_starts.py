@@ -10,20 +10,16 @@ import pytest
 
 from eco.etcd import bolt, wal
 from tests.e2e.patience import eventually, throughout
+from tests.e2e.recovery import power_off
 
 if TYPE_CHECKING:
     from tests.e2e.harness import Fleet, Node
 
 
-def power_off(fleet: Fleet) -> None:
-    for node in fleet.nodes.values():
-        node.kill_both(stay_down=True)
-
-
 def test_all_nodes_killed_at_once_start_again_from_their_disks_row5(trio: Fleet) -> None:
     ids, charters = trio.ids(), trio.charters()
     trio.ledger.flowing()
-    power_off(trio)
+    power_off(trio.nodes.values())
     off = time.monotonic()
 
     trio.start()
@@ -37,7 +33,7 @@ def test_all_nodes_killed_at_once_start_again_from_their_disks_row5(trio: Fleet)
 def test_a_cold_start_does_not_need_the_registry_row5(trio: Fleet) -> None:
     ids = trio.ids()
     trio.ledger.flowing()
-    power_off(trio)
+    power_off(trio.nodes.values())
     off = time.monotonic()
     trio.lose_store()
 
@@ -53,7 +49,7 @@ def test_a_cold_start_does_not_need_the_registry_row5(trio: Fleet) -> None:
 def test_a_lone_survivor_waits_and_a_second_one_is_enough_row5(trio: Fleet) -> None:
     ids = trio.ids()
     trio.ledger.flowing()
-    power_off(trio)
+    power_off(trio.nodes.values())
     off = time.monotonic()
 
     trio.start("a")
@@ -90,7 +86,7 @@ def test_a_follower_whose_disk_has_lied_elects_nobody_who_lacks_what_it_has_lost
     behind.kill_both(stay_down=True)
     trio.ledger.flowing()
     lose_the_tail(trio, lying)
-    power_off(trio)
+    power_off(trio.nodes.values())
 
     trio.start(lying.name, behind.name)
 
