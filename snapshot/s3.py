@@ -72,7 +72,9 @@ PAUSES = (0.05, 0.2, 0.5, 1.0)
 _PROOF = ".conditional"
 _ASIDE = ".uploads/"
 _SNAPSHOTS = "snapshots/"
-"""Below it no object is written twice; elsewhere `alive` is, every minute, and each listing would show all of them."""
+"""Below it one object is written twice; elsewhere `alive` is, every minute, and each listing would show all of them."""
+_POINTER = f"/{_SNAPSHOTS}newest.json"
+"""That one: its last version counts."""
 _FAREWELL = b"eco has deleted this"
 _UNTOLD = ("AccessDenied", "NotImplemented", "MethodNotAllowed")
 """How servers say that they do not tell about versions."""
@@ -127,7 +129,7 @@ class S3Store:
         self._is_proven = False
         self._keeps_versions = False
         self._first: dict[str, str] = {}
-        """Of objects that were deleted or overwritten by others: the version that we wrote."""
+        """Of objects that were deleted or overwritten by others: the version that we wrote, as last listed."""
 
     @classmethod
     def parse(cls, settings: Mapping[str, object], base: Path) -> tuple[S3Store | None, tuple[Problem, ...]]:
@@ -364,7 +366,9 @@ class S3Store:
             further = {"KeyMarker": answer["NextKeyMarker"], "VersionIdMarker": answer["NextVersionIdMarker"]}
         ours = {key: found for key, found in versions.items() if found[0]["Size"] != len(_FAREWELL)}  # the newest first
         self._keeps_versions |= any(found[0]["VersionId"] != "null" for found in versions.values())
-        self._first |= {key: found[-1]["VersionId"] for key, found in ours.items() if not found[-1]["IsLatest"]}
+        first = {key: found[-1] for key, found in ours.items() if not key.endswith(_POINTER)}
+        self._first = {key: version for key, version in self._first.items() if not key.startswith(prefix)}
+        self._first |= {key: found["VersionId"] for key, found in first.items() if not found["IsLatest"]}
         return [key.removeprefix(self._bucket.prefix) for key in ours]
 
     async def _listed(self, prefix: str, **how: str) -> AsyncIterator[tuple[str, int]]:

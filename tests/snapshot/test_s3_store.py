@@ -16,6 +16,7 @@ from msgspec.structs import replace
 import eco.testing
 from eco.errors import Refused, Unavailable
 from eco.ports import Examined
+from eco.snapshots.naming import NEWEST
 from eco.testing import Place, SharedStoreConformance
 from snapshot.s3 import PART, S3Store
 from tests import aws
@@ -291,6 +292,29 @@ class S3UnderFaults:
             await later.delete(key)
         assert await later.list("k/snapshots/") == keys[:1], "what we delete ourselves is deleted"
         await later.close()
+
+    @pytest.mark.usefixtures("versions")
+    async def test_what_names_the_newest_snapshot_is_read_as_it_was_written_last(self, store: Store) -> None:
+        for named in (b"first", b"second"):
+            await store.replace(f"k/{NEWEST}", named)
+
+        await store.list("k/snapshots/")
+
+        assert await store.read(f"k/{NEWEST}") == b"second"
+
+    async def test_a_version_that_was_ended_is_asked_for_no_more(
+        self, versions: Place, store: Store, server: Server
+    ) -> None:
+        key, bucket = "k/snapshots/1", versions.settings["bucket"]
+        assert await store.create(key, b"ours")
+        await server.ask("delete_object", Bucket=bucket, Key=key)
+        assert await store.list("k/snapshots/") == (key,)
+
+        (ours,) = (await server.ask("list_object_versions", Bucket=bucket, Prefix=key))["Versions"]
+        await server.ask("delete_object", Bucket=bucket, Key=key, VersionId=ours["VersionId"])
+
+        assert await store.list("k/snapshots/") == ()
+        assert await store.read(key) is None
 
     async def test_a_bucket_in_which_nobody_can_destroy_a_version_is_like_any_other(
         self, server: Server, proxy: Proxy

@@ -1,0 +1,71 @@
+"""A bucket that keeps versions, as docs/aws.md advises: a real agent and etcd.
+
+The server is moto. Like S3, and unlike versitygw, it creates an object anew whose last version is a delete marker.
+"""
+
+from __future__ import annotations
+
+from contextlib import closing
+from typing import TYPE_CHECKING, Any
+
+import pytest
+import yaml
+from botocore.session import Session
+
+from tests import aws
+from tests.e2e.harness import Fleet
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+    from pathlib import Path
+
+pytestmark = pytest.mark.long
+
+BUCKET = "my-etcd"
+SERVES = 30.0
+
+
+@pytest.fixture
+def fleet(tmp_path: Path) -> Iterator[Fleet]:
+    """One node, a, which is not started."""
+    with Fleet(tmp_path / "fleet", "a") as fleet:
+        yield fleet
+
+
+@pytest.fixture
+def s3(fleet: Fleet) -> Iterator[Any]:
+    """A client of the bucket that is the fleet's store."""
+    address = fleet.loopback.fresh()
+    with (
+        aws.moto(address.host, address.client_port) as server,
+        closing(Session().create_client("s3", "us-east-1", endpoint_url=server.endpoint)) as client,
+    ):
+        client.create_bucket(Bucket=BUCKET)
+        client.put_bucket_versioning(Bucket=BUCKET, VersioningConfiguration={"Status": "Enabled"})
+        config = yaml.safe_load(fleet["a"].config.read_text())
+        config["eco"]["snapshot"] = {"provider": "s3", "bucket": BUCKET, "endpoint": server.endpoint}
+        fleet["a"].config.write_text(yaml.safe_dump(config))
+        yield client
+
+
+def serve(fleet: Fleet) -> None:
+    fleet.start()
+    fleet["a"].shows("SERVING", SERVES)
+
+
+def back_up(fleet: Fleet, key: str) -> None:
+    """Write this key, and have a snapshot that holds it."""
+    fleet["a"].etcd.put(key, "kept")
+    fleet["a"].ask("snapshot")
+
+
+def test_backups_go_on_when_a_lifecycle_rule_has_ended_the_old_versions(fleet: Fleet, s3: Any) -> None:
+    serve(fleet)
+    for key in ("first", "second", "third"):
+        back_up(fleet, key)
+
+    for old in s3.list_object_versions(Bucket=BUCKET)["Versions"]:
+        if not old["IsLatest"]:
+            s3.delete_object(Bucket=BUCKET, Key=old["Key"], VersionId=old["VersionId"])
+
+    back_up(fleet, "fourth")
