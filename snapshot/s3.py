@@ -75,6 +75,8 @@ _SNAPSHOTS = "snapshots/"
 """Below it one object is written twice; elsewhere `alive` is, every minute, and each listing would show all of them."""
 _POINTER = f"/{_SNAPSHOTS}newest.json"
 """That one: its last version counts."""
+_CHARTERS = "charters/"
+"""A cluster's folder without any is listed with the snapshots that others have deleted: a birth goes by that list."""
 _FAREWELL = b"eco has deleted this"
 _UNTOLD = ("AccessDenied", "NotImplemented", "MethodNotAllowed")
 """How servers say that they do not tell about versions."""
@@ -174,7 +176,9 @@ class S3Store:
         at = self._at(folder(prefix))
         there = await self._written(at) if prefix.endswith(_SNAPSHOTS) else ()
         there = there or [name async for name, _ in self._listed(at)]
-        return tuple(sorted(name for name in there if is_key(name)))
+        if prefix.count("/") == 1 and not any(name.startswith(f"{prefix}{_CHARTERS}") for name in there):
+            there = [*there, *await self._written(f"{at}{_SNAPSHOTS}")]
+        return tuple(sorted({name for name in there if is_key(name)}))
 
     async def replace(self, key: str, data: bytes) -> None:
         """As `eco.ports.Store.replace`."""

@@ -14,6 +14,7 @@ from botocore.session import Session
 
 from tests import aws
 from tests.e2e.harness import Fleet
+from tests.e2e.recovery import destroy
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -69,3 +70,15 @@ def test_backups_go_on_when_a_lifecycle_rule_has_ended_the_old_versions(fleet: F
             s3.delete_object(Bucket=BUCKET, Key=old["Key"], VersionId=old["VersionId"])
 
     back_up(fleet, "fourth")
+
+
+def test_a_cluster_whose_disks_and_objects_were_all_deleted_comes_back_from_the_versions(fleet: Fleet, s3: Any) -> None:
+    serve(fleet)
+    back_up(fleet, "precious")
+
+    destroy([fleet["a"]])
+    for each in s3.list_objects_v2(Bucket=BUCKET)["Contents"]:
+        s3.delete_object(Bucket=BUCKET, Key=each["Key"])
+
+    serve(fleet)
+    assert fleet["a"].etcd.get("precious"), fleet["a"].told()

@@ -16,6 +16,7 @@ from msgspec.structs import replace
 import eco.testing
 from eco.errors import Refused, Unavailable
 from eco.ports import Examined
+from eco.registry import Registry
 from eco.snapshots.naming import NEWEST
 from eco.testing import Place, SharedStoreConformance
 from snapshot.s3 import PART, S3Store
@@ -315,6 +316,17 @@ class S3UnderFaults:
 
         assert await store.list("k/snapshots/") == ()
         assert await store.read(key) is None
+
+    async def test_a_bucket_that_was_emptied_still_tells_that_a_cluster_has_lived(
+        self, versions: Place, store: Store, server: Server
+    ) -> None:
+        for key in ("k/charters/00000001.json", "k/snapshots/00000001/00000000000000ff-x.json"):
+            assert await store.create(key, b"{}")
+            await server.ask("delete_object", Bucket=versions.settings["bucket"], Key=key)
+
+        view = await Registry(store, "k", "a", deadline=aws.PATIENCE).look()
+
+        assert (view.snapshots, view.lived) == (True, 1)
 
     async def test_a_bucket_in_which_nobody_can_destroy_a_version_is_like_any_other(
         self, server: Server, proxy: Proxy
