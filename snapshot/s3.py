@@ -154,7 +154,7 @@ class S3Store:
         try:
             answer = await self._get(at, 0, LIMIT + 1)
         except Refused:
-            if await self._is_missing(at):
+            if at not in self._first and await self._is_missing(at):
                 return None
             raise
         if _code(answer) == "NoSuchKey":

@@ -328,6 +328,18 @@ class S3UnderFaults:
 
         assert (view.snapshots, view.lived) == (True, 1)
 
+    async def test_a_version_that_is_denied_is_not_taken_for_none(
+        self, versions: Place, store: Store, server: Server, proxy: Proxy
+    ) -> None:
+        assert await store.create("k/snapshots/1", b"ours")
+        await server.ask("delete_object", Bucket=versions.settings["bucket"], Key="k/snapshots/1")
+        assert await store.list("k/snapshots/") == ("k/snapshots/1",)
+
+        proxy.faults.append(Fault("GET", 403, "AccessDenied", about="versionId="))
+
+        with pytest.raises(Refused, match="s3:GetObjectVersion"):
+            await store.read("k/snapshots/1")
+
     async def test_a_bucket_in_which_nobody_can_destroy_a_version_is_like_any_other(
         self, server: Server, proxy: Proxy
     ) -> None:
