@@ -166,6 +166,8 @@ def _unseen_greeting(view: View) -> str:
     greetings = view.registry.greetings if view.registry else {}
     for instance in present(view):
         incarnation, nonce = _identity(view, instance.name)
+        if instance.name == view.o.me and incarnation not in greetings:
+            return "writing my nonce into the registry, for the others to read"
         if greetings.get(incarnation) != nonce:
             return f"the registry I see lacks the nonce of {instance.name}: is the store really shared by all nodes?"
     return ""

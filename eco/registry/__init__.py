@@ -492,7 +492,7 @@ class Registry:
             return record
         held = await self._read(type(record), where)
         if held is None:
-            raise Unavailable(f"{where} is taken and cannot be read yet")
+            raise Unavailable(f"{where} is taken and cannot be read yet; if it was deleted, delete its versions, too")
         return held
 
     async def _all(self, kind: type[R], keys: Iterable[str]) -> tuple[R, ...]:

@@ -10,7 +10,7 @@ from msgspec.structs import replace
 from eco.cli.recover import picture
 from eco.cli.recover.command import consider
 from eco.cli.recover.ordering import Wish, as_order
-from eco.cli.recover.picture import conclusions
+from eco.cli.recover.picture import conclusions, headline
 from eco.core.model import (
     ArchiveView,
     Beat,
@@ -115,7 +115,7 @@ def test_two_of_three_logs_lose_nothing() -> None:
     seen, _ = considered(look(a=report("a"), b=report("b", last_index=901)), "c")
 
     assert seen.source == "the log of b (generation 1, last entry 2/901)"
-    assert "nothing that was acknowledged would be lost" in seen.loss
+    assert "nothing that generation 1 has acknowledged would be lost" in seen.loss
 
 
 def test_the_log_of_a_running_etcd_is_not_called_read() -> None:
@@ -291,6 +291,13 @@ def test_who_serves_beside_an_emptied_registry_needs_no_recovery() -> None:
         "serves, through a: a recovery would only harm"
         in considered(replace(look(a=said), registry=Known(RegistryView())))[1]
     )
+
+
+@pytest.mark.parametrize(("names", "doubted"), [("a", True), ("ab", False)])
+def test_the_word_of_fewer_than_a_majority_that_they_serve_may_be_seconds_old(names: str, *, doubted: bool) -> None:
+    o = look(**{name: report(name, serving=True, situation="SERVING", holding=Holding.RUNNING) for name in names})
+
+    assert ("or did some seconds ago" in headline(considered(o)[0])) is doubted
 
 
 def test_whose_last_read_was_just_before_it_lost_its_quorum_does_not_serve() -> None:

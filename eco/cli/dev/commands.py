@@ -169,11 +169,11 @@ def terminate(context: typer.Context, nodes: NodesArgument, directory: DirOption
 @dev.command()
 def add(
     context: typer.Context,
-    node: Annotated[str | None, typer.Argument(metavar="NODE", help="Its name; the next number by default.")] = None,
+    nodes: Annotated[list[str] | None, typer.Argument(metavar="[NODE]...", help="By default the next number.")] = None,
     directory: DirOption = None,
 ) -> None:
-    """Add a node: in place of a terminated one, or one more."""
-    _do(_home(context, directory), Order(Verb.ADD, (node,) if node else ()))
+    """Add a node, or several: in place of terminated ones, or beyond."""
+    _do(_home(context, directory), Order(Verb.ADD, tuple(nodes or ())))
 
 
 @dev.command()

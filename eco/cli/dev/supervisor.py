@@ -65,7 +65,7 @@ class Supervisor:
                 self.stop()
                 return {"said": "stopping every node"}
             case Verb.ADD:
-                said = [await self._add(next(iter(order.nodes), None))]
+                said = [await self._add(name) for name in order.nodes or (None,)]
             case _:
                 said = await asyncio.gather(*(self._hurt(keeper, order) for keeper in self._named(order)))
         if order.do is Verb.TERMINATE:

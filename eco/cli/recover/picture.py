@@ -10,6 +10,7 @@ from rich.text import Text
 from eco.cli.console import put
 from eco.cli.table import SILENT
 from eco.cli.text import printable
+from eco.core.quorum import majority
 from eco.core.seeding import listed
 
 if TYPE_CHECKING:
@@ -41,6 +42,8 @@ def headline(seen: Prospect) -> str:
     """Which cluster, and how it is."""
     if seen.serving:
         how = f"it serves, through {', '.join(seen.serving)}"
+        if any(len(seen.serving) < majority(len(voters)) for voters in seen.voter_sets):
+            how += ", or did some seconds ago: most agents do not say so"
     else:
         how = "no quorum is seen to serve" if seen.generation else "no generation was ever founded"
     return f"cluster {seen.cluster} · generation {seen.generation or '?'} · {how}"

@@ -265,7 +265,8 @@ def _loss(view: View, source: DataSet | Snapshot | None) -> str:
     if source is None or view.charter is None:
         return ""
     if survivors.lossless(view):
-        return "nothing that was acknowledged would be lost: the logs that are left include every quorum's"
+        acknowledged = f"nothing that generation {view.charter.number} has acknowledged"
+        return f"{acknowledged} would be lost: the logs that are left include every quorum's"
     lost = sorted({v.name for voters in view.voter_sets for v in voters if not survivors.readable(view, v)})
     return f"writes that only {listed(lost)} held may be lost; the others are kept down to the last entry"
 
