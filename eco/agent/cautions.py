@@ -31,10 +31,9 @@ WHAT = "What spoke against going on"
 
 
 class Cautions(Struct, frozen=True):
-    """The parts of `Memory` that have these names, and rest on no clock; `generation` is the last of its
-    `generations`."""
+    """The parts of `Memory` that have these names, and rest on no clock."""
 
-    generation: int = 0
+    stored: str = ""
     last_learners: tuple[str, ...] = ()
     offered: tuple[DataSet, ...] = ()
     elsewhere: tuple[str, ...] = ()
@@ -65,9 +64,7 @@ class Keeper:
             return memory
         self._disk, self._kept = o.disk.value.stamp.incarnation, self.read()
         mine, none = asdict(_of(memory)), asdict(NONE)
-        news = {name: value for name, value in asdict(self._kept).items() if mine[name] == none[name]}
-        generation = news.pop("generation", 0)
-        return replace(memory, **news, generations=((generation, o.now),) if generation else memory.generations)
+        return replace(memory, **{name: it for name, it in asdict(self._kept).items() if mine[name] == none[name]})
 
     def keep(self, memory: Memory, o: Observation) -> None:
         """Write what has changed. An election needs the disk, and how far logs reach changes in it at every look."""
@@ -80,8 +77,7 @@ class Keeper:
 
 
 def _of(memory: Memory) -> Cautions:
-    same = {name: getattr(memory, name) for name in Cautions.__struct_fields__ if name != "generation"}
-    return Cautions(generation=memory.generations[-1][0] if memory.generations else 0, **same)
+    return Cautions(*(getattr(memory, name) for name in Cautions.__struct_fields__))
 
 
 class _File(Struct, frozen=True):

@@ -18,6 +18,7 @@ from eco.core.survivors import (
     archive_of,
     best,
     beyond,
+    data_sets,
     generation_told,
     is_witness,
     lossless,
@@ -59,7 +60,7 @@ def obstacle_to_source(view: View, memory: Memory, policy: Policy) -> str:
         or _fallen_silent(view, memory, policy)
         or _sign_of_life(view, memory, policy)
         or _earlier(view)
-        or _unread(view)
+        or _unread(view, memory)
         or _rolled_back(view)
         or _forgotten(view, memory)
         or _ownerless(view)
@@ -72,7 +73,7 @@ def _open(view: View, memory: Memory, policy: Policy, voters: tuple[Voter, ...])
     if not still:
         return ""
     silent = all(view.evidence(v) is Evidence.UNKNOWN and v.name != view.o.me for v in still)  # my own disk may be late
-    if silent and view.orders and lossless(view):
+    if silent and view.orders and complete(view, memory):
         return ""
     waited = missed(view, memory)
     if silent and not policy.recovery_waits and len(still) < majority(len(voters)):
@@ -151,7 +152,7 @@ def _unheard(view: View, memory: Memory, policy: Policy) -> str:
     a learner is awaited as a voter is, unless the frozen logs prove that it has nothing more."""
     silent, waited = strangers(view), leaderless(view, memory)
     learners = [name for name in silent if name in memory.last_learners]
-    if learners and not lossless(view) and (policy.recovery_waits or waited < policy.recovery_patience):
+    if learners and not complete(view, memory) and (policy.recovery_waits or waited < policy.recovery_patience):
         way_out = f"or say that it is lost: eco recover --lost {learners[0]}"
         return f"awaiting {listed(learners)}, whose log may be the longest, as it was a learner; {way_out}"
     left = policy.leaderless + policy.gather_patience - waited
@@ -161,10 +162,15 @@ def _unheard(view: View, memory: Memory, policy: Policy) -> str:
 def _fallen_silent(view: View, memory: Memory, policy: Policy) -> str:
     """Who is no voter, and has told of more than the best that is here, is awaited as a voter is."""
     patient = policy.recovery_waits or leaderless(view, memory) < policy.recovery_patience
-    if not patient or lossless(view) or any(order.accept_data_loss for order in view.orders):
+    if not patient or complete(view, memory) or any(order.accept_data_loss for order in view.orders):
         return ""
-    source, voters = best(view), {v.name for voters in view.voter_sets for v in voters}
-    more = {s.holder for s in memory.offered if source is None or beyond(s, source)}
+    source = best(view)
+    return awaited_for(view, {s.holder for s in memory.offered if source is None or beyond(s, source)})
+
+
+def awaited_for(view: View, more: set[str]) -> str:
+    """Those of the holders of more data that are no voters, are silent, and may return; and the way out."""
+    voters = {v.name for voters in view.voter_sets for v in voters}
     silent = sorted(name for name in more - voters - view.reports.keys() if _may_return(view, name))
     if not silent:
         return ""
@@ -277,14 +283,21 @@ def _forgotten(view: View, memory: Memory) -> str:
     return f"awaiting {listed(silent)}: {doubt}; or say that it does not: eco recover --lost {silent[0]}"
 
 
-def _unread(view: View) -> str:
+def _unread(view: View, memory: Memory) -> str:
     """Snapshots count wherever the logs alone do not prove that nothing is missing."""
     order, archive = ordered(view), view.o.archive
-    if isinstance(archive, Unknown) and (order or not lossless(view)):
+    if isinstance(archive, Unknown) and (order or not complete(view, memory)):
         return f"the snapshots in the store are not known: {archive.because}"
-    if (savers := view.savers) and not order and not lossless(view):
+    if (savers := view.savers) and not order and not complete(view, memory):
         return f"awaiting the snapshot that {listed(savers)} is storing"
     return unusable(view, order)
+
+
+def complete(view: View, memory: Memory) -> bool:
+    """Whether the frozen logs prove that nothing is missing, and nobody has called more committed than they reach."""
+    generation, index = memory.committed
+    reach = max((s.last_index for s in data_sets(view) if s.generation == generation), default=0)
+    return lossless(view) and (generation != view.newest or index <= reach)
 
 
 def leaderless(view: View, memory: Memory) -> float:

@@ -81,6 +81,8 @@ class Memory(Struct, frozen=True):
     """A quorum was seen to serve, and all has been watched since: no newer generation can have come and gone."""
     generations: tuple[tuple[int, float], ...] = ()
     """The last few that were the newest in the registry, and when each was first seen to be."""
+    stored: str = ""
+    """What the store was seen to have of a cluster, in words: its newest charter, else snapshots."""
     last_learners: tuple[str, ...] = ()
     """The names of the learners when a quorum was last seen to serve."""
     offered: tuple[DataSet, ...] = ()
@@ -92,7 +94,7 @@ class Memory(Struct, frozen=True):
     unrecorded: bool = False
     """A quorum has served since the registry could last be asked: an order that is new to me may be older than that."""
     rival: str = ""
-    """What the registry said of another cluster with the number of my data, when it could last be asked."""
+    """What the store has said against my data: it has another owner, another id, or another cluster with its number."""
     outdone: str = ""
     """Why the records, when they could last be read, kept my data from being started at all."""
     outvoted: str = ""

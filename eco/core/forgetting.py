@@ -10,9 +10,9 @@ from __future__ import annotations
 from math import inf
 from typing import TYPE_CHECKING
 
-from eco.core.claims import leaderless, missed
+from eco.core.claims import awaited_for, leaderless, missed
 from eco.core.decision import Lack
-from eco.core.model import Holding, Stopped
+from eco.core.model import MEMBER, Holding, Stopped
 from eco.core.quorum import majority
 from eco.core.seeding import listed
 from eco.core.view import LOST
@@ -48,7 +48,8 @@ def outvoted(view: View, memory: Memory, policy: Policy) -> str:
     patience = policy.unhealthy_member_ttl
     if view.reverted or (mine and committed > view.committed):  # as in any recovery
         patience = inf if policy.recovery_waits else policy.recovery_patience
-    awaited = _awaited(view, committed, patient=missed(view, memory) < patience)
+    patient = missed(view, memory) < patience
+    awaited = _awaited(view, committed, patient=patient) or (_off_the_record(view, memory) if patient else "")
     return awaited or next((because for voters in mine if (because := _behind(view, voters, committed))), "")
 
 
@@ -139,6 +140,13 @@ def _awaited(view: View, committed: int, *, patient: bool) -> str:
     unheard = [name for name in silent if name not in view.reports]
     way_out = f"or say that it is lost: eco recover --lost {unheard[0]}" if unheard else "or go on without: eco recover"
     return f"{lacks}: awaiting {listed(silent)}, who may have them; {way_out}"
+
+
+def _off_the_record(view: View, memory: Memory) -> str:
+    """A learner that has told of more than any log here holds, and is silent."""
+    reach = max(view.logs.values(), default=0)
+    ours = (s for s in memory.offered if s.generation == view.generation and s.place == MEMBER)
+    return awaited_for(view, {s.holder for s in ours if s.last_index > reach})
 
 
 def lack(view: View, memory: Memory) -> Lack:

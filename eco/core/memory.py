@@ -15,8 +15,8 @@ from eco.core import forgetting
 from eco.core.claims import RELAPSES
 from eco.core.model import MEMBER, Data, DataSet, Holding, Running
 from eco.core.news import aloof
-from eco.core.seeding import vanished
 from eco.core.sight import Known
+from eco.core.situation import disowned
 from eco.core.upkeep import is_slow
 from eco.core.view import Evidence
 
@@ -60,12 +60,13 @@ def remember(view: View, memory: Memory, policy: Policy) -> Memory:
         asked=asked,
         witnessed=(memory.witnessed or view.quorum_seen) and not _passed_by(view, asked),
         generations=_generations(view, memory),
+        stored=_stored(view, memory),
         last_learners=tuple(sorted(map(view.name_of, view.learners))) if view.quorum_seen else memory.last_learners,
         offered=_offered(view, memory),
         elsewhere=(view.elsewhere or memory.elsewhere) if view.charter is None else (),
         orders=_orders(view, memory),
         unrecorded=view.registry is None and (_served(view) or memory.unrecorded),
-        rival=memory.rival if view.registry is None else view.rival,
+        rival=_rival(view, memory),
         outdone=_outdone(view, memory),
         outvoted=_outvoted(view, memory, policy),
         committed=_committed(view, memory),
@@ -119,17 +120,23 @@ def _generations(view: View, memory: Memory) -> tuple[tuple[int, float], ...]:
     return (*memory.generations, (view.charter.number, view.o.now))[-RELAPSES:]
 
 
+def _stored(view: View, memory: Memory) -> str:
+    if view.charter is not None:
+        return f"the charter of generation {view.charter.number}"
+    return memory.stored or ("snapshots" if view.registry is not None and view.registry.snapshots else "")
+
+
 def _offered(view: View, memory: Memory) -> tuple[DataSet, ...]:
     """Who is silent, or may lack its volume, takes back nothing."""
     if view.quorum_seen:
         return ()
-    if view.registry is None:
-        return memory.offered
     telling = {name: r for name, r in sorted(view.reports.items()) if r.holding is not Holding.LATE}
     sets = [s for s in memory.offered if s.holder not in telling]
     for name, r in telling.items():
         if r.generation and r.last_index and not view.is_alien(r):
-            sets.append(DataSet(name, MEMBER, r.generation, r.incarnation, r.last_term, r.last_index))
+            sets.append(
+                DataSet(name, MEMBER, r.generation, r.incarnation, r.last_term, r.last_index, "", r.registry_id)
+            )
         sets += [replace(aside, holder=name) for aside in r.aside]
     return tuple(sets)
 
@@ -143,6 +150,16 @@ def _served(view: View) -> bool:
     """Without the registry no other cluster is looked at than that of my data: of a newer one its agents tell."""
     newer = (r for r in view.reports.values() if r.registry_id == view.my_registry and r.generation > view.generation)
     return view.quorum_seen or (view.registry is None and any(r.serving for r in newer))
+
+
+def _rival(view: View, memory: Memory) -> str:
+    """Only records that can be read take it back, or an emptied store beside my quorum; and a provider that says whose
+    this group is."""
+    if view.disk is not None and view.disk.data is Data.ABSENT:
+        return ""
+    read = view.disk is not None and (view.charter is not None or (view.serving and view.registry is not None))
+    named = view.group is not None and (view.group.identity != "" or not view.group.partial)
+    return disowned(view) or ("" if read and named else memory.rival)
 
 
 def _outdone(view: View, memory: Memory) -> str:
@@ -248,7 +265,7 @@ def _has_moved(before: tuple[int, float] | None, alive: tuple[int, float] | None
 def _alive(view: View, memory: Memory) -> tuple[int, float] | None:
     """The counter, and since when it stands still. Time in which the registry could not be asked counts against that:
     who serves may not have been able to beat either. One that has lost its charters tells nothing, but to an order."""
-    if view.registry is None or (vanished(view, memory) and not view.orders):
+    if view.registry is None or (memory.stored and view.charter is None and not view.orders):
         if memory.alive is None or memory.looked is None:
             return memory.alive
         counter, since = memory.alive

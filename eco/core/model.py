@@ -792,8 +792,8 @@ class Report(Struct, frozen=True):
     """The peer URLs of its member, by its own etcd or data."""
     elsewhere: tuple[str, ...] = ()
     """Whom it has seen to keep this cluster's records in another store than its own, in which nothing is founded."""
-    vanished: int = 0
-    """The generation whose charter it has seen in its store, in which nothing is founded by now."""
+    stored: str = ""
+    """What it has seen of a cluster in its store, while it holds no data: no empty one is born beside it."""
 
 
 # ---------------------------------------------------------------- the whole

@@ -17,7 +17,7 @@ from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
 
-from eco.core.claims import UNLISTED, electing, obstacle_to_claim, obstacle_to_source
+from eco.core.claims import UNLISTED, complete, electing, obstacle_to_claim, obstacle_to_source
 from eco.core.instants import instant
 from eco.core.model import (
     MEMBER,
@@ -44,7 +44,6 @@ from eco.core.survivors import (
     breach,
     data_sets,
     described,
-    lossless,
     no_source,
     ordered,
     reference,
@@ -185,7 +184,7 @@ def claim(view: View, memory: Memory, policy: Policy) -> Step:
     if turn != view.o.me:
         but = f"; {UNLISTED}" if view.presence(turn) is None else ""
         return Hold(f"{why}; {turn} founds generation {view.next_number} from {described(source)}{but}")
-    return make_ready(view, source, why, bump=not lossless(view) or isinstance(source, Snapshot))
+    return make_ready(view, source, why, bump=not complete(view, memory) or isinstance(source, Snapshot))
 
 
 def ahead(view: View, memory: Memory, policy: Policy) -> Step | None:

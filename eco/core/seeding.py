@@ -20,6 +20,8 @@ if TYPE_CHECKING:
     from eco.core.decision import Memory
     from eco.core.policy import Policy
 
+ANEW = "or begin an empty cluster: eco recover --accept-data-loss"
+
 
 def birth(view: View, memory: Memory, policy: Policy) -> Step:
     """The next step of a node without data in a cluster without a living generation."""
@@ -53,6 +55,7 @@ def obstacle_to_birth(view: View, memory: Memory, policy: Policy) -> str:
         _earlier_life(view, memory, policy)
         or next(filter(None, (_obstacle(view, instance) for instance in present(view))), "")
         or _unseen_greeting(view)
+        or _seen_by_peers(view)
     )
 
 
@@ -106,23 +109,16 @@ def may_have_served(view: View) -> str:
     return f"generation {charter.number} may have served on {listed(begun)}" if quorate else ""
 
 
-def vanished(view: View, memory: Memory) -> int:
-    """The generation whose charter I have seen in a store that is not seen to have any now; 0 for none."""
-    return memory.generations[-1][0] if memory.generations and view.charter is None else 0
-
-
 def _earlier_life(view: View, memory: Memory, policy: Policy) -> str:
     """Why an earlier charter forbids a birth. It does not when that generation died at once, and every founder is
     proven lost."""
     charter, registry = view.charter, view.registry
     if any(order.accept_data_loss for order in view.orders):
         return unwatched_word(view, memory, policy)
-    anew = "or begin an empty cluster: eco recover --accept-data-loss"
     if elsewhere := sorted({*memory.elsewhere, *(name for r in view.reports.values() for name in r.elsewhere)}):
-        return f"{listed(elsewhere)} had the records of this cluster in another store: give this node that one; {anew}"
-    number = max([vanished(view, memory), *(r.vanished for r in view.reports.values())])
-    if charter is None and number and not (registry is not None and registry.snapshots):
-        return f"the store had the charter of generation {number}, and has none now: mount it; {anew}"
+        return f"{listed(elsewhere)} had the records of this cluster in another store: give this node that one; {ANEW}"
+    if charter is None and memory.stored and not (registry is not None and registry.snapshots):
+        return f"the store had {memory.stored}, and has none now: mount it; {ANEW}"
     if charter is None or registry is None:
         beaten = registry is not None and registry.alive.counter > 0
         return "a cluster has lived under this registry, which has lost its charter" if beaten else ""
@@ -130,6 +126,16 @@ def _earlier_life(view: View, memory: Memory, policy: Policy) -> str:
         return f"{lived}, and no empty cluster takes its place unasked"
     standing = [v.name for v in charter.founders if view.evidence(v) not in LOST]
     return f"generation {charter.number} was founded, and {listed(standing)} may hold its data" if standing else ""
+
+
+def _seen_by_peers(view: View) -> str:
+    """The first by name founds for all, and may have begun while the store looked empty."""
+    if view.charter is not None or view.registry is None or view.registry.snapshots:
+        return ""
+    if any(order.accept_data_loss for order in view.orders):
+        return ""
+    seen = (f"{name} has seen {r.stored} in the store" for name, r in sorted(view.reports.items()) if r.stored)
+    return next((f"{said}, which has none now: mount it; {ANEW}" for said in seen), "")
 
 
 def _obstacle(view: View, instance: Instance) -> str:

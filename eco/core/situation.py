@@ -29,6 +29,9 @@ if TYPE_CHECKING:
 BEGIN_ANEW = "move the data directory away: this node begins anew then"
 """The way out, where data is of no use on its node."""
 
+FORGET = "to go on without them, stop eco and delete eco/cautions.json in the data directory"
+"""The way out, where what has spoken against data is gone for good."""
+
 NEW = "this node is new, or has lost its data"
 
 
@@ -73,9 +76,9 @@ def paused(view: View, _memory: Memory, _policy: Policy) -> str:
 
 def alien(view: View, memory: Memory, _policy: Policy) -> str:
     """Data of another cluster or registry, or a registry of another owner."""
-    disk, registry, group = view.disk, view.registry, view.group
-    if registry is not None and group is not None and registry.owner and group.identity not in ("", registry.owner):
-        return f"the registry belongs to {registry.owner}, this group is {group.identity}"
+    disk = view.disk
+    if view.foreign:
+        return disowned(view)
     if disk is None or disk.data is Data.ABSENT:
         return ""
     if view.doubled:
@@ -86,15 +89,23 @@ def alien(view: View, memory: Memory, _policy: Policy) -> str:
     swapping = stamp.side is not None and stamp.side.swapping  # the new data may lie there, under the old stamp
     if stamp.cluster_id and disk.cluster_id and stamp.cluster_id != disk.cluster_id and not swapping:
         return f"the data is of cluster id {disk.cluster_id}, its stamp says {stamp.cluster_id}"
-    if registry is None:
-        return memory.rival
-    if stamp.registry_id and registry.registry_id and stamp.registry_id != registry.registry_id:
-        return f"the data belongs to registry {stamp.registry_id}, the store holds {registry.registry_id}"
-    if view.rival:
-        return view.rival
+    if said := disowned(view) or (memory.rival and f"as store and provider last said ({FORGET}), {memory.rival}"):
+        return said
     if not stamp.generation and view.charter is not None and disk.cluster_id and view.my_charter is None:
         return f"the data is of cluster id {disk.cluster_id}, which no charter in the store names"
     return ""
+
+
+def disowned(view: View) -> str:
+    """What the store says against my data at this look: it has another owner, another id, or a rival."""
+    registry, group = view.registry, view.group
+    if registry is None:
+        return ""
+    if view.foreign and group is not None:
+        return f"the registry belongs to {registry.owner}, this group is {group.identity}"
+    if registry.registry_id not in ("", view.my_registry):
+        return f"the data belongs to registry {view.my_registry}, the store holds {registry.registry_id}"
+    return view.rival
 
 
 def contradiction(view: View, _memory: Memory, _policy: Policy) -> str:
@@ -188,14 +199,27 @@ def dormant(view: View, memory: Memory, policy: Policy) -> str:
 
 def unstartable(view: View, memory: Memory, policy: Policy) -> str:
     """What good data waits for before etcd is started on it; "" for nothing."""
-    return view.leap or _recalled(view, memory) or setback.doubt(view) or outvoted(view, memory, policy)
+    told = _recalled(view, memory) or _outdated(view, memory)
+    return view.leap or told or setback.doubt(view) or outvoted(view, memory, policy)
 
 
 def _recalled(view: View, memory: Memory) -> str:
     """Only the records tell that a disk was set back, and a store that fails does not take back what they have told."""
     told = memory.outdone or memory.outvoted
-    way_out = "to go on without them, stop eco and delete eco/cautions.json in the data directory"
-    return f"awaiting the records in the store ({way_out}), by which {told}" if told and view.charter is None else ""
+    return f"awaiting the records in the store ({FORGET}), by which {told}" if told and view.charter is None else ""
+
+
+def _outdated(view: View, memory: Memory) -> str:
+    """A peer has told of a newer generation, and is silent, while the store fails or has lost that charter."""
+    named = {name for order in view.orders for name, _ in order.lost}
+    for s in memory.offered:
+        listed_ = view.presence(s.holder) is Presence.PRESENT
+        given_up = s.holder in named or (view.orders != () and not listed_)
+        newer = s.registry_id == view.my_registry != "" and s.generation > view.newest > 0
+        if newer and s.holder not in view.reports and not given_up:
+            way_out = f"if that lives nowhere: eco recover {f'--lost {s.holder}' if listed_ else '--yes'}"
+            return f"awaiting {s.holder}, which has told of generation {s.generation}, or its charter; {way_out}"
+    return ""
 
 
 def unusable(view: View, policy: Policy) -> str:

@@ -30,7 +30,6 @@ from eco.core.model import (
     Work,
 )
 from eco.core.renewal import unfit
-from eco.core.seeding import vanished
 from eco.core.sight import Known, Unknown
 from eco.core.speech import in_force, is_clear, is_equipped
 from eco.core.survivors import offered
@@ -301,7 +300,7 @@ def _report(o: Observation, d: Decision, holding: Holding, *, volume: str, waiti
         adrift=view.adrift,
         listed=view.wanted,
         elsewhere=d.memory.elsewhere,
-        vanished=vanished(view, d.memory),
+        stored="" if holding.is_something else d.memory.stored,
         suspects=o.upkeep.suspects,
         judges=o.upkeep.judges,
         quota=view.quota,

@@ -23,7 +23,7 @@ if TYPE_CHECKING:
 
 HOLDING, WIPED = scene(mine(), {}), scene(bare(), {})
 TOLD = Memory(
-    generations=((3, HOLDING.now),),
+    stored="snapshots",
     last_learners=("d",),
     offered=(DataSet("d", MEMBER, 3, "id", 2, 70),),
     elsewhere=("b",),

@@ -295,7 +295,8 @@ def test_who_serves_beside_an_emptied_registry_needs_no_recovery() -> None:
 
 @pytest.mark.parametrize(("names", "doubted"), [("a", True), ("ab", False)])
 def test_the_word_of_fewer_than_a_majority_that_they_serve_may_be_seconds_old(names: str, *, doubted: bool) -> None:
-    o = look(**{name: report(name, serving=True, situation="SERVING", holding=Holding.RUNNING) for name in names})
+    a, b = (report(name, serving=name in names, situation="SERVING", holding=Holding.RUNNING) for name in "ab")
+    o = look(a=a, b=b)
 
     assert ("or did some seconds ago" in headline(considered(o)[0])) is doubted
 

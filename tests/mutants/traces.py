@@ -67,11 +67,6 @@ TRACES = (
         "3: whose registry it is does not matter",
         (
             Edit(VIEW, 'return "" not in (owner, identity) and owner != identity', "return False"),
-            Edit(
-                SITUATION,
-                "if registry is not None and group is not None and registry.owner and",
-                "if registry is not None and group is not None and False and",
-            ),
             Edit(REGISTRY, "if theirs and owner != theirs:", "if False:"),
         ),
         (f"{BIRTHS}staging_on_the_store_of_a_production_founds_nothing_trace03[staging]",),
@@ -420,7 +415,7 @@ TRACES = (
     mutant(
         "restored: another cluster's number is forgotten while the registry is away",
         MEMORY,
-        "rival=memory.rival if view.registry is None else view.rival",
+        "rival=_rival(view, memory)",
         'rival=""',
         f"{RESTORED}data_whose_number_another_cluster_holds_is_not_started_when_the_store_is_away",
     ),
@@ -596,7 +591,7 @@ TRACES = (
     mutant(
         "an order awaits everybody, although a majority is here",
         "eco/core/claims.py",
-        "if silent and view.orders and lossless(view):",
+        "if silent and view.orders and complete(view, memory):",
         "if False:",
         f"{RECOVERIES}an_order_goes_on_with_a_majority_and_awaits_nobody_else",
     ),

@@ -177,6 +177,7 @@ _MEMORY: dict[str, Read] = {
     "asked": _plain(float | None),
     "witnessed": _plain(bool),
     "generations": _plain(tuple[tuple[int, float], ...]),
+    "stored": _plain(str),
     "last_learners": _plain(tuple[str, ...]),
     "offered": _plain(tuple[DataSet, ...]),
     "elsewhere": _plain(tuple[str, ...]),

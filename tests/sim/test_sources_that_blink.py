@@ -1,0 +1,276 @@
+"""A store, a provider or a peer has told against a step, and is away for some seconds (decision 49)."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+import pytest
+
+from eco.sim.stage import healthy
+from tests.sim.stories import (
+    INSTANT,
+    WELL,
+    destroy,
+    followers,
+    founded,
+    frozen,
+    generations,
+    holds,
+    isolate,
+    mount_late,
+    serving,
+    told,
+    wipe,
+)
+from tests.sim.test_other_times import in_step, put_back
+from tests.sim.test_restored_stores import all_new_without_b, leaders, recover, restore
+from tests.sim.test_reverts_and_more import off, on
+from tests.sim.test_set_back import OFTEN, power_cycled
+from tests.sim.test_who_had_come_how_far import serves
+
+if TYPE_CHECKING:
+    from eco.sim.stage import Stage
+    from tests.sim.stories import Story
+
+
+def test_a_birth_from_snapshots_that_waits_is_no_empty_one_while_the_store_looks_empty() -> None:
+    async def story(stage: Stage) -> None:
+        await stage.until(lambda _: bool(stage.snapshots), WELL, "backed up")
+        off(stage)
+        for machine in stage.machines.values():
+            machine.volume.wipe()
+        restore(stage, {}, but="/snapshots/")
+        on(stage, "ab")
+        await stage.for_seconds(30)
+
+        mounted, stage.store.objects = stage.store.objects, {}
+        on(stage, "c")
+        await stage.for_seconds(20)
+        stage.store.objects = mounted
+
+        assert not serves(stage)
+        await stage.until(healthy("abc"), WELL, "restored")
+
+    told("abc", story, loses=True)
+
+
+def test_a_founder_that_begins_while_the_store_looks_empty_hears_from_its_peers_what_it_had() -> None:
+    """Two volumes are late, and the first by name comes back wiped."""
+
+    async def story(stage: Stage) -> None:
+        await stage.for_seconds(30)
+        late = {name: mount_late(stage.machines[name]) for name in "bc"}
+        off(stage, "a")
+        stage.machines["a"].volume.wipe()
+        await stage.for_seconds(30)
+
+        mounted, stage.store.objects = stage.store.objects, {}
+        on(stage, "a")
+        await stage.for_seconds(60)
+        stage.store.objects = mounted
+
+        for name, volume in late.items():
+            stage.machines[name].mount(volume)
+        await stage.until(healthy("abc"), WELL, "well")
+
+    told("abc", story)
+
+
+def test_a_learner_that_was_heard_while_the_store_failed_is_awaited_when_that_is_back() -> None:
+    """The only voter that is left never saw it join."""
+
+    async def story(stage: Stage) -> None:
+        cluster, behind = serving(stage), followers(stage)[0]
+        await stage.for_seconds(10)
+        stage.provider.desired = 4
+        learner = stage.add("d")
+        learner.start_agent()
+        await stage.until(lambda _: learner.process is not None, WELL, "joined", every=INSTANT)
+        isolate(stage, behind.name)
+        stage.store.down = "503"
+        await stage.for_seconds(22)
+        await stage.until(lambda _: holds(learner, cluster.committed), WELL, "in step", every=INSTANT)
+        destroy(stage, {*"abc"} - {behind.name})
+        stage.network.heal()
+        await stage.for_seconds(60)
+
+        isolate(stage, learner.name)
+        stage.store.recover()
+        await stage.for_seconds(20)
+        stage.network.heal()
+
+        await stage.until(founded(2), WELL, "recovered")
+
+    told("abc", story)
+
+
+def test_a_plain_order_awaits_who_has_told_young_images_of_more_and_what_is_lost_with_it_is_said() -> None:
+    """No sign of life is younger than they are, so that their logs look like those of a majority that has all."""
+
+    async def story(stage: Stage) -> None:
+        await stage.for_seconds(15)
+        stage.store.down = "503"
+        before = await power_cycled(stage)
+        await stage.for_seconds(25)
+        stage.machines["c"].set_paused(paused=True)
+        await stage.until(in_step("c"), WELL, "in step", every=INSTANT)
+        off(stage)
+        stage.store.recover()
+        put_back(stage, before, "ab")
+        on(stage, "c")
+        await stage.for_seconds(3)
+        on(stage, "ab")
+        await stage.for_seconds(30)
+        off(stage, "c")
+
+        await recover(stage, "a")
+        await stage.for_seconds(200)
+        assert generations(stage) == [1]
+
+        stage.judge.obeying = True
+        await recover(stage, "a", "c")
+        await stage.until(founded(2), WELL, "recovered")
+        assert stage.judge.charters[2].loss is not None
+
+    told("abc", story, snapshots_every=100 * OFTEN, loses=True)
+
+
+@pytest.mark.parametrize("returns", [True, False])
+def test_images_await_a_learner_that_has_told_of_more_and_falls_silent(*, returns: bool) -> None:
+    async def story(stage: Stage) -> None:
+        before = await power_cycled(stage)
+        await stage.for_seconds(2 * OFTEN)
+        stage.provider.desired = 4
+        learner = stage.add("d")
+        learner.start_agent()
+        await stage.until(lambda _: learner.process is not None, WELL, "joined", every=INSTANT)
+        stage.store.down = "503"  # so it stays a learner
+        await stage.for_seconds(20)
+        await stage.until(in_step("d"), WELL, "in step", every=INSTANT)
+        off(stage)
+        stage.store.recover()
+        put_back(stage, before, "abc")
+        on(stage, "d")
+        await stage.for_seconds(3)
+        on(stage)
+        await stage.until(frozen(stage.machines["a"]), WELL, "frozen", every=INSTANT)
+
+        isolate(stage, "d")
+        await stage.for_seconds(600)
+        assert not serves(stage)
+
+        if returns:
+            stage.network.heal()
+        else:
+            stage.judge.obeying = True
+            await recover(stage, "a", "d")
+        await stage.until(serves, WELL, "it goes on")
+
+    told("abc", story, snapshots_every=100 * OFTEN, loses=not returns)
+
+
+@pytest.mark.parametrize("store", ["fails", "is an old copy"])
+def test_images_of_an_earlier_generation_stay_off_when_the_peer_that_told_of_the_newer_is_silent(store: str) -> None:
+    async def story(stage: Stage) -> None:
+        before, copy = await power_cycled(stage), dict(stage.store.objects)
+        for name in "ab":
+            wipe(stage.machines[name])
+        await stage.until(founded(2), WELL, "recovered")
+        await stage.until(healthy("abc"), WELL, "well")
+        await stage.for_seconds(30)
+        await stage.until(in_step("c"), WELL, "in step", every=INSTANT)
+        off(stage, "ab")
+        put_back(stage, before, "ab")
+        if store == "fails":
+            stage.store.down = "503"
+        else:
+            restore(stage, copy)
+        on(stage, "ab")
+        await stage.for_seconds(60)
+
+        isolate(stage, "c")
+        await stage.for_seconds(600)
+
+        assert not serves(stage)
+        stage.network.heal()
+        stage.store.recover()
+        if store != "fails":
+            await recover(stage, "c")
+        await stage.until(healthy("abc"), WELL, "well")
+
+    told("abc", story)
+
+
+async def refused_for_its_number(stage: Stage) -> None:
+    """A person was wrong: d, e and f hold generation 2, and b has founded it again."""
+    copy = await all_new_without_b(stage)
+    off(stage, "def")
+    restore(stage, copy)
+    on(stage, "b")
+    await stage.for_seconds(60)
+    stage.judge.obeying = True
+    for name in "def":
+        await recover(stage, "b", name)
+    await stage.until(founded(2), WELL, "founded")
+    await stage.for_seconds(60)
+    on(stage, "def")
+
+
+async def refused_for_its_registry(stage: Stage) -> None:
+    """While a, b and c were off, the store was emptied, and d, e and f have begun anew in it."""
+    off(stage)
+    stage.judge.obeying = True
+    restore(stage, {})
+    for name in "abc":
+        stage.machines[name].listed = False
+    for name in "def":
+        stage.add(name).start_agent()
+    await stage.until(healthy("def"), WELL, "begun anew")
+    for name in "abc":
+        stage.machines[name].list_again()
+    on(stage, "abc")
+
+
+async def refused_for_its_owner(stage: Stage) -> None:
+    """The disks are started in another group."""
+    off(stage)
+    stage.provider.identity = "another"
+    on(stage)
+
+
+@pytest.mark.parametrize("blinks", ["the store fails", "the store looks empty", "the provider fails"])
+@pytest.mark.parametrize("refused", [refused_for_its_number, refused_for_its_registry, refused_for_its_owner])
+def test_data_that_was_refused_is_not_started_by_a_source_that_blinks(refused: Story, blinks: str) -> None:
+    async def story(stage: Stage) -> None:
+        await stage.for_seconds(30)
+        await refused(stage)
+        await stage.until(lambda _: stage.scene().count("ALIEN") == 3, WELL, "refused")
+        await stage.for_seconds(60)
+        before, mounted = leaders(stage), stage.store.objects
+
+        stage.store.down = "503" if blinks == "the store fails" else ""
+        stage.store.objects = {} if blinks == "the store looks empty" else mounted
+        stage.provider.down = blinks == "the provider fails"
+        await stage.for_seconds(60)
+
+        assert leaders(stage) == before
+
+    told("abc", story, loses=True)
+
+
+def test_a_cluster_that_serves_registers_again_once_the_wrong_records_are_cleared_away() -> None:
+    async def story(stage: Stage) -> None:
+        await stage.for_seconds(30)
+        mine = stage.machines["a"].volume.stamp
+        assert mine is not None
+        ours = mine.registry_id.encode()
+        restore(stage, {key: data.replace(ours, b"0" * len(ours)) for key, data in stage.store.objects.items()})
+        for machine in stage.machines.values():
+            machine.kill_agent()
+        await stage.until(lambda _: stage.scene().count("ALIEN") == 3, WELL, "refused")
+
+        restore(stage, {})
+
+        await stage.until(lambda _: any("/charters/" in key for key in stage.store.objects), WELL, "registered")
+
+    told("abc", story)
