@@ -112,7 +112,8 @@ def contradiction(view: View, _memory: Memory, _policy: Policy) -> str:
     """Two lineages: mine serves, and a newer generation was founded."""
     if view.serving and view.charter is not None and 0 < view.generation < view.charter.number:
         number = view.charter.number
-        remedy = f"restarting eco on the nodes of generation {view.generation} gives it up, and sets its data aside"
+        ends = f"restarting eco on the nodes of generation {view.generation} gives it up, and sets its data aside"
+        remedy = f"{ends}; so does the loss of its quorum"
         rival = f"my etcd serves generation {view.generation}, and generation {number} was founded"
         return f"{rival}; a person has to choose: {remedy}"
     if view.serving and view.charter is not None and view.mine is not None and view.generation == 0:

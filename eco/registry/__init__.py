@@ -117,7 +117,7 @@ class Registry:
         self._passed: set[str] = set()
         self._seen: tuple[frozenset[str], RegistryView] | None = None
         self._last_beat: tuple[tuple[Charter, ...], Beat] = ((), Beat(0))
-        """The last that told anything, and the charters beside which it was read."""
+        """The last that told anything, and the foundings beside which it was read."""
         self._answered = 0.0
         """When the store last did, on the loop's clock."""
         self._open: dict[str, int] = {}
@@ -198,6 +198,7 @@ class Registry:
 
     def _recalled(self, beat: Beat, charters: tuple[Charter, ...]) -> Beat:
         """A beat that is missing, or cannot be read, does not take back how far the disks had come."""
+        charters = tuple(charter for charter in charters if charter.verdict is Verdict.FOUNDS)
         if beat.generation:
             self._last_beat = charters, beat
         beside, last = self._last_beat

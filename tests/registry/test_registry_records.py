@@ -329,3 +329,12 @@ async def test_data_without_a_manifest_tells_of_an_earlier_cluster_where_no_char
         store.objects["prod/snapshots/00000001/00000000000000ff-x.db.zst"] = b"packed"
 
         assert (await registry(store).look()).snapshots is told
+
+
+async def test_how_far_the_disks_had_come_outlasts_a_torn_beat_and_a_number_that_is_burnt_meanwhile() -> None:
+    mine = registry(store := holding(OWNER, FOUNDED, Beat(7, "a", "t", generation=1, index=120)))
+    await mine.look()
+
+    store.objects |= {**holding(BURNT).objects, "prod/alive.json": b"{"}
+
+    assert (await mine.look()).alive.index == 120

@@ -169,7 +169,7 @@ def terminate(context: typer.Context, nodes: NodesArgument, directory: DirOption
 @dev.command()
 def add(
     context: typer.Context,
-    nodes: Annotated[list[str] | None, typer.Argument(metavar="[NODE]...", help="By default the next number.")] = None,
+    nodes: Annotated[list[str] | None, typer.Argument(metavar="NODE...", help="By default the next number.")] = None,
     directory: DirOption = None,
 ) -> None:
     """Add a node, or several: in place of terminated ones, or beyond."""
