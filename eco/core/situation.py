@@ -211,13 +211,15 @@ def _recalled(view: View, memory: Memory) -> str:
 
 
 def _outdated(view: View, memory: Memory) -> str:
-    """A peer has told of a newer generation, and is silent, while the store fails or has lost that charter."""
+    """A peer has told of a newer generation, and is silent or may lack its volume, while the store fails or has lost
+    that charter."""
+    telling = {name for name, report in view.reports.items() if report.holding is not Holding.LATE}
     named = {name for order in view.orders for name, _ in order.lost}
     for s in memory.offered:
         listed_ = view.presence(s.holder) is Presence.PRESENT
         given_up = s.holder in named or (view.orders != () and not listed_)
         newer = s.registry_id == view.my_registry != "" and s.generation > view.newest > 0
-        if newer and s.holder not in view.reports and not given_up:
+        if newer and s.holder not in telling and not given_up:
             way_out = f"if that lives nowhere: eco recover {f'--lost {s.holder}' if listed_ else '--yes'}"
             return f"awaiting {s.holder}, which has told of generation {s.generation}, or its charter; {way_out}"
     return ""

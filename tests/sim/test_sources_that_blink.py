@@ -169,24 +169,33 @@ def test_images_await_a_learner_that_has_told_of_more_and_falls_silent(*, return
     told("abc", story, snapshots_every=100 * OFTEN, loses=not returns)
 
 
+async def images_beside_a_newer_generation(stage: Stage, store: str) -> None:
+    """c holds generation 2; a and b are off, and set back to images of generation 1."""
+    before, copy = await power_cycled(stage), dict(stage.store.objects)
+    for name in "ab":
+        wipe(stage.machines[name])
+    await stage.until(founded(2), WELL, "recovered")
+    await stage.until(healthy("abc"), WELL, "well")
+    await stage.for_seconds(30)
+    await stage.until(in_step("c"), WELL, "in step", every=INSTANT)
+    off(stage, "ab")
+    put_back(stage, before, "ab")
+    if store == "fails":
+        stage.store.down = "503"
+    else:
+        restore(stage, copy if store == "is an old copy" else {})
+
+
+async def told_of_a_newer_generation(stage: Stage, store: str) -> None:
+    await images_beside_a_newer_generation(stage, store)
+    on(stage, "ab")
+    await stage.for_seconds(60)
+
+
 @pytest.mark.parametrize("store", ["fails", "is an old copy"])
 def test_images_of_an_earlier_generation_stay_off_when_the_peer_that_told_of_the_newer_is_silent(store: str) -> None:
     async def story(stage: Stage) -> None:
-        before, copy = await power_cycled(stage), dict(stage.store.objects)
-        for name in "ab":
-            wipe(stage.machines[name])
-        await stage.until(founded(2), WELL, "recovered")
-        await stage.until(healthy("abc"), WELL, "well")
-        await stage.for_seconds(30)
-        await stage.until(in_step("c"), WELL, "in step", every=INSTANT)
-        off(stage, "ab")
-        put_back(stage, before, "ab")
-        if store == "fails":
-            stage.store.down = "503"
-        else:
-            restore(stage, copy)
-        on(stage, "ab")
-        await stage.for_seconds(60)
+        await told_of_a_newer_generation(stage, store)
 
         isolate(stage, "c")
         await stage.for_seconds(600)
@@ -195,6 +204,25 @@ def test_images_of_an_earlier_generation_stay_off_when_the_peer_that_told_of_the
         stage.network.heal()
         stage.store.recover()
         if store != "fails":
+            await recover(stage, "c")
+        await stage.until(healthy("abc"), WELL, "well")
+
+    told("abc", story)
+
+
+@pytest.mark.parametrize("store", ["fails", "is an old copy"])
+def test_images_stay_off_when_the_peer_that_told_of_a_newer_generation_lacks_its_volume(store: str) -> None:
+    async def story(stage: Stage) -> None:
+        await told_of_a_newer_generation(stage, store)
+
+        volume = mount_late(stage.machines["c"])
+        await stage.for_seconds(100)
+
+        assert not serves(stage)
+        stage.machines["c"].mount(volume)
+        stage.store.recover()
+        if store != "fails":
+            await stage.for_seconds(10)
             await recover(stage, "c")
         await stage.until(healthy("abc"), WELL, "well")
 
