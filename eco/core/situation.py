@@ -216,7 +216,7 @@ def _outdated(view: View, memory: Memory) -> str:
     telling = {name for name, report in view.reports.items() if report.holding is not Holding.LATE}
     named = {name for order in view.orders for name, _ in order.lost}
     for s in memory.offered:
-        listed_ = view.presence(s.holder) is Presence.PRESENT
+        listed_ = view.group is None or view.presence(s.holder) is Presence.PRESENT
         given_up = s.holder in named or (view.orders != () and not listed_)
         newer = s.registry_id == view.my_registry != "" and s.generation > view.newest > 0
         if newer and s.holder not in telling and not given_up:

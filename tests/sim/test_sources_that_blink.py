@@ -9,6 +9,7 @@ import pytest
 from eco.sim.stage import healthy
 from tests.sim.stories import (
     INSTANT,
+    LONG,
     WELL,
     destroy,
     followers,
@@ -224,6 +225,26 @@ def test_images_stay_off_when_the_peer_that_told_of_a_newer_generation_lacks_its
         if store != "fails":
             await stage.for_seconds(10)
             await recover(stage, "c")
+        await stage.until(healthy("abc"), WELL, "well")
+
+    told("abc", story)
+
+
+def test_a_provider_that_fails_makes_no_plain_order_give_up_who_told_of_a_newer_generation() -> None:
+    async def story(stage: Stage) -> None:
+        await told_of_a_newer_generation(stage, "is an old copy")
+        off(stage, "c")
+        await stage.for_seconds(30)
+        await recover(stage, "a")
+        await stage.for_seconds(30)
+
+        stage.provider.down = True
+        await stage.for_seconds(60)
+        stage.provider.heal()
+        await stage.for_seconds(LONG)
+
+        assert not serves(stage)
+        on(stage, "c")
         await stage.until(healthy("abc"), WELL, "well")
 
     told("abc", story)
