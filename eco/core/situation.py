@@ -29,7 +29,8 @@ if TYPE_CHECKING:
 BEGIN_ANEW = "move the data directory away: this node begins anew then"
 """The way out, where data is of no use on its node."""
 
-FORGET = "to go on without them, stop eco and delete eco/cautions.json in the data directory"
+UNLEARN = "stop eco and delete eco/cautions.json in the data directory"
+FORGET = f"to go on without them, {UNLEARN}"
 """The way out, where what has spoken against data is gone for good."""
 
 NEW = "this node is new, or has lost its data"
@@ -220,7 +221,10 @@ def _outdated(view: View, memory: Memory) -> str:
         given_up = s.holder in named or (view.orders != () and not listed_)
         newer = s.registry_id == view.my_registry != "" and s.generation > view.newest > 0
         if newer and s.holder not in telling and not given_up:
-            way_out = f"if that lives nowhere: eco recover {f'--lost {s.holder}' if listed_ else '--yes'}"
+            word = f"eco recover {f'--lost {s.holder}' if listed_ else '--yes'}"
+            # No order can name anybody in a registry that has lost the charter of my own data.
+            nameless = listed_ and view.registry is not None and not view.founded_since(view.generation)
+            way_out = f"if that lives nowhere: {UNLEARN if nameless else word}"
             return f"awaiting {s.holder}, which has told of generation {s.generation}, or its charter; {way_out}"
     return ""
 

@@ -6,10 +6,13 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from eco.sim.stage import healthy
+from eco.agent.cautions import NONE
+from eco.errors import Refused
+from eco.sim.stage import Stage, healthy
 from tests.sim.stories import (
     INSTANT,
     LONG,
+    SEED,
     WELL,
     destroy,
     followers,
@@ -19,6 +22,7 @@ from tests.sim.stories import (
     holds,
     isolate,
     mount_late,
+    played,
     serving,
     told,
     wipe,
@@ -30,7 +34,6 @@ from tests.sim.test_set_back import OFTEN, power_cycled
 from tests.sim.test_who_had_come_how_far import serves
 
 if TYPE_CHECKING:
-    from eco.sim.stage import Stage
     from tests.sim.stories import Story
 
 
@@ -248,6 +251,31 @@ def test_a_provider_that_fails_makes_no_plain_order_give_up_who_told_of_a_newer_
         await stage.until(healthy("abc"), WELL, "well")
 
     told("abc", story)
+
+
+def test_images_in_an_emptied_store_name_a_way_out_that_works_when_the_newer_generation_is_lost() -> None:
+    """`--lost` is refused until their own charter is given back, and that waits for their etcds."""
+    stage = Stage(SEED, "abc")
+
+    async def story() -> None:
+        stage.start()
+        await stage.until(healthy("abc"), WELL, "born")
+        await told_of_a_newer_generation(stage, "is emptied")
+        off(stage, "c")
+        stage.machines["c"].volume.wipe()
+        await stage.for_seconds(30)
+        with pytest.raises(Refused, match="given back first"):
+            await recover(stage, "a", "c")
+
+        assert stage.scene().count("delete eco/cautions.json") == 2
+
+        off(stage, "ab")
+        for name in "ab":
+            stage.machines[name].volume.cautions = None, NONE
+        on(stage, "ab")
+        await stage.until(lambda _: all(stage.machines[name].process for name in "ab"), WELL, "started", every=INSTANT)
+
+    played(stage, story, loses=True)
 
 
 async def refused_for_its_number(stage: Stage) -> None:
