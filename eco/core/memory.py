@@ -163,7 +163,8 @@ def _rival(view: View, memory: Memory) -> str:
 
 
 def _outdone(view: View, memory: Memory) -> str:
-    if _is_moot(view):
+    """Also of data on which an etcd runs in vain: the look after its end may find no store."""
+    if _is_moot(view) or view.serving:
         return ""
     if view.charter is None:
         return memory.outdone
@@ -172,7 +173,7 @@ def _outdone(view: View, memory: Memory) -> str:
 
 
 def _outvoted(view: View, memory: Memory, policy: Policy) -> str:
-    if _is_moot(view) or view.quorum_seen:
+    if _is_moot(view) or view.quorum_seen or isinstance(view.o.process, Running):
         return ""
     if view.charter is None:
         return memory.outvoted
@@ -186,10 +187,9 @@ def _committed(view: View, memory: Memory) -> tuple[int, int]:
 
 
 def _is_moot(view: View) -> bool:
-    """Whether my data runs, is gone, or may give way to what was made ready: a swap ends without the records."""
+    """Whether my data is gone, or may give way to what was made ready: a swap ends without the records."""
     disk = view.disk
-    other = disk is not None and (disk.data is Data.ABSENT or disk.stamp.side is not None)
-    return other or isinstance(view.o.process, Running)
+    return disk is not None and (disk.data is Data.ABSENT or disk.stamp.side is not None)
 
 
 def _since(earlier: float | None, now: float, *, so: bool) -> float | None:

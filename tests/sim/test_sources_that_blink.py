@@ -278,6 +278,28 @@ def test_images_in_an_emptied_store_name_a_way_out_that_works_when_the_newer_gen
     played(stage, story, loses=True)
 
 
+def test_an_image_whose_etcd_the_records_have_stopped_is_not_started_again_when_they_fail_at_once() -> None:
+    async def story(stage: Stage) -> None:
+        await images_beside_a_newer_generation(stage, "fails")
+        off(stage, "c")
+        on(stage, "a")
+        await stage.until(lambda _: stage.machines["a"].process is not None, WELL, "started")
+        await stage.for_seconds(60)
+        stage.store.recover()
+        await stage.until(lambda _: stage.machines["a"].process is None, WELL, "stopped", every=INSTANT)
+
+        stage.store.down = "503"
+        on(stage, "b")
+        await stage.for_seconds(100)
+
+        assert not serves(stage)
+        stage.store.recover()
+        on(stage, "c")
+        await stage.until(healthy("abc"), WELL, "well")
+
+    told("abc", story)
+
+
 async def refused_for_its_number(stage: Stage) -> None:
     """A person was wrong: d, e and f hold generation 2, and b has founded it again."""
     copy = await all_new_without_b(stage)
