@@ -63,6 +63,8 @@ class Keeper:
         if not isinstance(o.disk, Known) or o.disk.value.stamp.incarnation == self._disk:
             return memory
         self._disk, self._kept = o.disk.value.stamp.incarnation, self.read()
+        heard = {s.holder for s in memory.offered}
+        memory = replace(memory, offered=(*memory.offered, *(s for s in self._kept.offered if s.holder not in heard)))
         mine, none = asdict(_of(memory)), asdict(NONE)
         return replace(memory, **{name: it for name, it in asdict(self._kept).items() if mine[name] == none[name]})
 

@@ -300,6 +300,25 @@ def test_an_image_whose_etcd_the_records_have_stopped_is_not_started_again_when_
     told("abc", story)
 
 
+def test_a_volume_that_is_mounted_under_its_agent_adds_whom_it_has_heard_to_who_is_heard_now() -> None:
+    async def story(stage: Stage) -> None:
+        await told_of_a_newer_generation(stage, "fails")
+        off(stage, "c")
+        late = stage.machines["b"]
+        volume = mount_late(late)
+        await stage.for_seconds(20)
+
+        late.volume = volume
+        await stage.for_seconds(100)
+
+        assert late.process is None
+        stage.store.recover()
+        on(stage, "c")
+        await stage.until(healthy("abc"), WELL, "well")
+
+    told("abc", story)
+
+
 async def refused_for_its_number(stage: Stage) -> None:
     """A person was wrong: d, e and f hold generation 2, and b has founded it again."""
     copy = await all_new_without_b(stage)
