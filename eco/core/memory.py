@@ -154,12 +154,13 @@ def _served(view: View) -> bool:
 
 def _rival(view: View, memory: Memory) -> str:
     """Only records that can be read take it back, or an emptied store beside my quorum; and a provider that says whose
-    this group is."""
+    this group is, where they have an owner."""
     if view.disk is not None and view.disk.data is Data.ABSENT:
         return ""
     read = view.disk is not None and (view.charter is not None or (view.serving and view.registry is not None))
     named = view.group is not None and (view.group.identity != "" or not view.group.partial)
-    return disowned(view) or ("" if read and named else memory.rival)
+    ownerless = view.registry is not None and not view.registry.owner
+    return disowned(view) or ("" if read and (named or ownerless) else memory.rival)
 
 
 def _outdone(view: View, memory: Memory) -> str:

@@ -137,6 +137,7 @@ class StageProvider(Port):
             group.desired if written is None else len(instances),
             group.gone,
             identity=provider.identity,
+            partial=provider.partial,
             medium=provider.medium,
             volume=self._machine.volume.id if provider.knows_volumes else "",
             operated=written is not None,

@@ -69,6 +69,7 @@ class Provider:
     cut: set[str] = field(default_factory=set)
     late: float = 0.0
     identity: str = "stage"
+    partial: str = ""
     medium: Medium = Medium.PERSISTENT
     refuses: float = 0.0
     slow: float = 0.0

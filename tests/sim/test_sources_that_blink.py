@@ -392,3 +392,29 @@ def test_a_cluster_that_serves_registers_again_once_the_wrong_records_are_cleare
         await stage.until(lambda _: any("/charters/" in key for key in stage.store.objects), WELL, "registered")
 
     told("abc", story)
+
+
+def test_a_store_that_is_put_right_takes_its_refusal_back_in_a_group_that_never_had_a_name() -> None:
+    """Pods without rights in the API go by their environment, for good."""
+    stage = Stage(SEED, "abc")
+    stage.provider.identity, stage.provider.partial = "", "the API refuses"
+
+    async def story() -> None:
+        stage.start()
+        await stage.until(healthy("abc"), WELL, "born")
+        await stage.for_seconds(30)
+        right, mine = dict(stage.store.objects), stage.machines["a"].volume.stamp
+        assert mine is not None
+        ours = mine.registry_id.encode()
+        off(stage)
+        restore(stage, {key: data.replace(ours, b"0" * len(ours)) for key, data in right.items()})
+        on(stage)
+        await stage.until(lambda _: stage.scene().count("ALIEN") == 3, WELL, "refused")
+
+        off(stage)
+        restore(stage, right)
+        on(stage)
+
+        await stage.until(healthy("abc"), WELL, "well")
+
+    played(stage, story)
