@@ -90,23 +90,21 @@ def alien(view: View, memory: Memory, _policy: Policy) -> str:
     swapping = stamp.side is not None and stamp.side.swapping  # the new data may lie there, under the old stamp
     if stamp.cluster_id and disk.cluster_id and stamp.cluster_id != disk.cluster_id and not swapping:
         return f"the data is of cluster id {disk.cluster_id}, its stamp says {stamp.cluster_id}"
-    if said := disowned(view) or (memory.rival and f"as store and provider last said ({FORGET}), {memory.rival}"):
-        return said
-    if not stamp.generation and view.charter is not None and disk.cluster_id and view.my_charter is None:
-        return f"the data is of cluster id {disk.cluster_id}, which no charter in the store names"
-    return ""
+    return disowned(view) or (memory.rival and f"as store and provider last said ({FORGET}), {memory.rival}")
 
 
 def disowned(view: View) -> str:
-    """What the store says against my data at this look: it has another owner, another id, or a rival."""
-    registry, group = view.registry, view.group
+    """What the store says against my data now: it has another owner, another id, a rival, or no charter of it."""
+    registry, group, disk = view.registry, view.group, view.disk
     if registry is None:
         return ""
     if view.foreign and group is not None:
         return f"the registry belongs to {registry.owner}, this group is {group.identity}"
     if registry.registry_id not in ("", view.my_registry):
         return f"the data belongs to registry {view.my_registry}, the store holds {registry.registry_id}"
-    return view.rival
+    plain = disk.cluster_id if disk is not None and not disk.stamp.generation else ""
+    unnamed = plain != "" and view.charter is not None and view.my_charter is None
+    return view.rival or (f"the data is of cluster id {plain}, which no charter in the store names" if unnamed else "")
 
 
 def contradiction(view: View, _memory: Memory, _policy: Policy) -> str:

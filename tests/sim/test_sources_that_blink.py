@@ -349,6 +349,14 @@ async def refused_for_its_registry(stage: Stage) -> None:
     on(stage, "abc")
 
 
+async def refused_as_a_stranger(stage: Stage) -> None:
+    """The same, and a, b and c hold the data of a plain etcd."""
+    off(stage)
+    for machine in stage.machines.values():
+        machine.volume.stamp = None
+    await refused_for_its_registry(stage)
+
+
 async def refused_for_its_owner(stage: Stage) -> None:
     """The disks are started in another group."""
     off(stage)
@@ -357,7 +365,9 @@ async def refused_for_its_owner(stage: Stage) -> None:
 
 
 @pytest.mark.parametrize("blinks", ["the store fails", "the store looks empty", "the provider fails"])
-@pytest.mark.parametrize("refused", [refused_for_its_number, refused_for_its_registry, refused_for_its_owner])
+@pytest.mark.parametrize(
+    "refused", [refused_for_its_number, refused_for_its_registry, refused_as_a_stranger, refused_for_its_owner]
+)
 def test_data_that_was_refused_is_not_started_by_a_source_that_blinks(refused: Story, blinks: str) -> None:
     async def story(stage: Stage) -> None:
         await stage.for_seconds(30)
