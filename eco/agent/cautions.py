@@ -63,10 +63,10 @@ class Keeper:
         if not isinstance(o.disk, Known) or o.disk.value.stamp.incarnation == self._disk:
             return memory
         self._disk, self._kept = o.disk.value.stamp.incarnation, self.read()
+        news = {name: it for name, it in asdict(self._kept).items() if getattr(memory, name) == getattr(NONE, name)}
         heard = {s.holder for s in memory.offered}
-        memory = replace(memory, offered=(*memory.offered, *(s for s in self._kept.offered if s.holder not in heard)))
-        mine, none = asdict(_of(memory)), asdict(NONE)
-        return replace(memory, **{name: it for name, it in asdict(self._kept).items() if mine[name] == none[name]})
+        news["offered"] = (*memory.offered, *(s for s in self._kept.offered if s.holder not in heard))
+        return replace(memory, **news)
 
     def keep(self, memory: Memory, o: Observation) -> None:
         """Write what has changed. An election needs the disk, and how far logs reach changes in it at every look."""

@@ -859,4 +859,18 @@ FOUND = (
         "",
         "tests/sim/test_sources_that_blink.py::test_images_of_an_earlier_generation_stay_off_when_the_peer_that_told_of_the_newer_is_silent",
     ),
+    mutant(
+        "found: a peer without its volume takes back the newer generation",
+        "eco/core/situation.py",
+        "s.holder not in telling",
+        "s.holder not in view.reports",
+        "tests/sim/test_sources_that_blink.py::test_images_stay_off_when_the_peer_that_told_of_a_newer_generation_lacks_its_volume",
+    ),
+    mutant(
+        "found: a provider that fails lists nobody",
+        "eco/core/situation.py",
+        "listed_ = view.group is None or ",
+        "listed_ = ",
+        "tests/sim/test_sources_that_blink.py::test_a_provider_that_fails_makes_no_plain_order_give_up_who_told_of_a_newer_generation",
+    ),
 )
