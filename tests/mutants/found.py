@@ -684,12 +684,15 @@ FOUND = (
         "if True or r.value.holding",
         "tests/agent/test_agent_struck_off.py::test_only_data_speaks_against_a_persons_word",
     ),
-    mutant(
+    Mutant(
         "found: a log without its tail proves that nothing is lost",
-        "eco/core/survivors.py",
-        " or report.shortened else",
-        " else",
-        "tests/sim/test_traces_of_recoveries.py::test_a_log_whose_tail_is_dropped_does_not_prove_that_nothing_is_lost",
+        (
+            Edit("eco/core/survivors.py", " or report.shortened else", " else"),
+            Edit("eco/core/claims.py", "generation != view.newest or index <= reach", "True"),
+        ),
+        (
+            "tests/sim/test_traces_of_recoveries.py::test_a_log_whose_tail_is_dropped_does_not_prove_that_nothing_is_lost",
+        ),
     ),
     mutant(
         "found: what nobody followed is applied to a leader's database",
@@ -784,9 +787,9 @@ FOUND = (
     ),
     mutant(
         "found: a store that looks empty for a moment allows a birth",
-        "eco/core/seeding.py",
-        "charter is None and memory.stored and",
-        "False and",
+        "eco/core/memory.py",
+        "stored=_stored(view, memory)",
+        'stored=""',
         "tests/sim/test_restored_stores.py::test_no_empty_cluster_is_born_while_the_store_looks_empty_for_a_moment",
     ),
     mutant(
