@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 import dataclasses
+import re
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
+from urllib.request import urlopen
 
 import pytest
 from msgspec.structs import replace
@@ -96,14 +98,14 @@ async def test_authentication_that_is_turned_on_by_hand_blinds_no_agent(chief: C
 
 async def test_users_are_seen_to_once_for_each_leadership(chief: Chief) -> None:
     await chief.turn()
-    o = await chief.look()
+    o, before = await chief.look(), calls_about_users(chief)
 
     await chief.turn()
 
-    assert await applied(chief) == o.mine.value.mine.applied_index  # type: ignore[union-attr]
+    assert calls_about_users(chief) == before
     mine = o.mine.value  # type: ignore[union-attr]
     await chief.turn(replace(o, mine=Known(replace(mine, mine=replace(mine.mine, term=mine.mine.term + 1)))))
-    assert await applied(chief) > mine.mine.applied_index
+    assert calls_about_users(chief) > before
 
 
 async def test_the_secret_is_held_against_the_registrys_and_given_back_by_who_leads(chief: Chief) -> None:
@@ -122,8 +124,11 @@ async def test_the_secret_is_held_against_the_registrys_and_given_back_by_who_le
     assert chief.shared.held(LOGIN) == secret
 
 
-async def applied(chief: Chief) -> int:
-    return (await chief.api.status(chief.server.urls)).applied_index
+def calls_about_users(chief: Chief) -> int:
+    """By etcd's own count. Its applied index would not do: it writes entries of its own after a start."""
+    with urlopen(f"{chief.server.at.client_url}/metrics", timeout=10) as answer:  # noqa: S310 - on loopback
+        metrics = answer.read().decode()
+    return sum(map(int, re.findall(r'(?m)^grpc_server_started_total{grpc_method="User.* (\d+)$', metrics)))
 
 
 async def test_a_paused_agent_changes_nothing(chief: Chief) -> None:
