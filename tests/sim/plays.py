@@ -15,7 +15,7 @@ import sys
 import time
 import traceback
 from contextlib import suppress
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from itertools import count, takewhile
 from typing import TYPE_CHECKING, TypeAlias
 
@@ -31,7 +31,7 @@ from eco.sim.trace import Violation
 from tests.sim.test_restored_stores import recover, restore
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable, Iterator
+    from collections.abc import Callable
 
     from eco.core.model import Id, Member
     from eco.sim.etcd import Cluster, Entry
@@ -53,7 +53,7 @@ ORDERS = 4
 """How often a person obeys what he reads."""
 ASKED = re.compile(r"eco recover --lost (\w+)")
 """Whom a person is asked to call lost."""
-ON_IT = ("stamp", "files", "asides", "sides", "known", "tried")
+ON_IT = ("stamp", "files", "asides", "sides", "known", "tried", "cautions")
 """What lies on a volume."""
 
 
@@ -72,6 +72,7 @@ class Plays(Chaos):
 
     def __init__(self, stage: Stage, plan: Plan) -> None:
         super().__init__(stage, plan)
+        self.deeds = dict(DEEDS)
         self.images: list[tuple[float, dict[str, Volume], dict[str, bytes]]] = []
         """When, the disks, and the store."""
         self.members: dict[Id, list[tuple[Entry, dict[Id, Member]]]] = {}
@@ -112,11 +113,11 @@ class Plays(Chaos):
 
     def strike(self, kind: str, machine: Machine, dice: random.Random, lasts: float) -> None:
         """Do it."""
-        if kind not in DEEDS:
+        if kind not in self.deeds:
             super().strike(kind, machine, dice, lasts)
         elif machine.name in self.stage.machines:
             self.disturb_all(f"{kind.replace('_', ' ')} {machine.name}, {lasts:.0f} s")
-            DEEDS[kind](self, machine, dice, lasts)
+            self.deeds[kind](self, machine, dice, lasts)
         self.forget()
 
     def put(self, machine: Machine, image: Volume, lasts: float) -> None:
@@ -319,41 +320,38 @@ def drawn(seed: int) -> Plan:
     return Plan(seed, names, policy, tuple(faults), dice.choice((60.0, 300.0, 1800.0)), healing=True)
 
 
-def play(plan: Plan) -> Stage:
-    """Play it to its end. Raises `Violation`, `Deadlock`."""
-    stage = Stage(plan.seed, plan.names, policy=plan.policy, plan=str(plan), snapshots_every=plan.snapshots_every)
-    with stage.playing():
-        stage.play(Plays(stage, plan).story())
-    return stage
+@dataclass(frozen=True)
+class Game:
+    """How plans are drawn, and who plays them."""
 
+    drawn: Callable[[int], Plan] = drawn
+    player: type[Plays] = Plays
 
-def broken(plan: Plan) -> str:
-    """What goes wrong in it, without numbers; "" when nothing does."""
-    try:
-        play(plan)
-    except Violation as violation:
-        return str(violation).partition(":")[0]
-    except Exception as fault:  # noqa: BLE001 - whatever it is, it should not have happened
-        return type(fault).__name__
-    return ""
+    def play(self, plan: Plan) -> Stage:
+        """Play it to its end. Raises `Violation`, `Deadlock`."""
+        stage = Stage(plan.seed, plan.names, policy=plan.policy, plan=str(plan), snapshots_every=plan.snapshots_every)
+        with stage.playing():
+            stage.play(self.player(stage, plan).story())
+        return stage
 
-
-def failures(seeds: Iterable[int]) -> Iterator[tuple[int, str]]:
-    """Each seed, and what went wrong in it."""
-    for seed in seeds:
+    def failure(self, plan: Plan) -> str:
+        """What goes wrong in it; "" when nothing does."""
         try:
-            play(drawn(seed))
+            self.play(plan)
         except Violation as violation:
-            yield seed, str(violation)
+            return str(violation)
         except Exception:  # noqa: BLE001 - the others are played all the same
-            yield seed, traceback.format_exc()
-        else:
-            yield seed, ""
+            return traceback.format_exc()
+        return ""
+
+    def shrunk(self, seed: int) -> Plan:
+        """The plan of a failing seed, without the faults that it does not need to break the same rule."""
+        return shrunk(self.drawn(seed), lambda plan: self.failure(plan).partition(":")[0])
 
 
-def main() -> int:
+def main(game: Game, description: str) -> int:
     """Play what the command line asks for; 1 when a seed failed."""
-    parser = argparse.ArgumentParser(prog="python -m tests.sim.plays", description=__doc__)
+    parser = argparse.ArgumentParser(description=description)
     parser.add_argument("--first", type=int, default=0, help="the first seed")
     parser.add_argument("--seeds", type=int, default=100, help="how many")
     parser.add_argument("--minutes", type=float, default=60.0, help="begin no other after so much time")
@@ -362,7 +360,7 @@ def main() -> int:
     asked = parser.parse_args()
     logging.disable()
     if asked.shrink is not None:
-        sys.stdout.write(f"{shrunk(drawn(asked.shrink), broken)}\n")
+        sys.stdout.write(f"{game.shrunk(asked.shrink)}\n")
         return 0
     end = time.monotonic() + asked.minutes * 60
     seeds = takewhile(lambda _: time.monotonic() < end, count(asked.first))
@@ -372,7 +370,8 @@ def main() -> int:
         else (seed for _, seed in zip(range(asked.seeds), seeds, strict=False))
     )
     played = failed = 0
-    for seed, because in failures(many):
+    for seed in many:
+        because = game.failure(game.drawn(seed))
         played, failed = played + 1, failed + bool(because)
         if because:
             sys.stdout.write(f"=== seed {seed}: {because}\n")
@@ -382,4 +381,4 @@ def main() -> int:
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    sys.exit(main(Game(), __doc__))
