@@ -9,13 +9,15 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 from hashlib import sha256
+from math import inf
 from typing import TYPE_CHECKING
 
-from msgspec import Struct, field
+from msgspec import Struct
 from msgspec.structs import asdict, replace
 
 from eco.agent import remembered
-from eco.core.model import DataSet, Running
+from eco.core.decision import Cautions
+from eco.core.model import Running
 from eco.core.sight import Known
 from eco.core.view import view_of
 
@@ -28,23 +30,8 @@ if TYPE_CHECKING:
     from eco.core.model import Observation
 
 WHAT = "What spoke against going on"
-
-
-class Cautions(Struct, frozen=True):
-    """The parts of `Memory` that have these names, and rest on no clock."""
-
-    stored: str = ""
-    last_learners: tuple[str, ...] = ()
-    offered: tuple[DataSet, ...] = ()
-    elsewhere: tuple[str, ...] = ()
-    orders: dict[str, bool] = field(default_factory=dict)
-    unrecorded: bool = False
-    rival: str = ""
-    outdone: str = ""
-    outvoted: str = ""
-    committed: tuple[int, int] = (0, 0)
-
-
+AGAIN = 10.0
+"""Seconds after which a write that has failed is tried again."""
 NONE = Cautions()
 
 
@@ -53,33 +40,34 @@ class Keeper:
     """Carries cautions between memory and the data directory, which `read` and `write` reach."""
 
     read: Callable[[], Cautions] = Cautions
-    write: Callable[[Cautions], None] = lambda _: None
+    write: Callable[[Cautions], bool] = lambda _: True
     _disk: str = ""
     """The incarnation of the directory that was read: a volume may be mounted late, or wiped."""
     _kept: Cautions = NONE
+    _failed: float = -inf
+    """When they could not be written last."""
 
     def recall(self, memory: Memory, o: Observation) -> Memory:
         """The memory, and where that knows nothing, what a directory that is new to me does."""
         if not isinstance(o.disk, Known) or o.disk.value.stamp.incarnation == self._disk:
             return memory
         self._disk, self._kept = o.disk.value.stamp.incarnation, self.read()
-        news = {name: it for name, it in asdict(self._kept).items() if getattr(memory, name) == getattr(NONE, name)}
-        heard = {s.holder for s in memory.offered}
-        news["offered"] = (*memory.offered, *(s for s in self._kept.offered if s.holder not in heard))
-        return replace(memory, **news)
+        told = memory.cautions
+        news = {name: it for name, it in asdict(self._kept).items() if getattr(told, name) == getattr(NONE, name)}
+        heard = {s.holder for s in told.offered}
+        news["offered"] = (*told.offered, *(s for s in self._kept.offered if s.holder not in heard))
+        return replace(memory, cautions=replace(told, **news))
 
-    def keep(self, memory: Memory, o: Observation) -> None:
+    def keep(self, told: Cautions, o: Observation) -> None:
         """Write what has changed. An election needs the disk, and how far logs reach changes in it at every look."""
-        now = _of(memory)
         if isinstance(o.process, Running) and not view_of(o).quorum_seen:
-            now = replace(now, offered=self._kept.offered, committed=self._kept.committed)
-        if isinstance(o.disk, Known) and now != self._kept:
-            self._kept = now
-            self.write(now)
-
-
-def _of(memory: Memory) -> Cautions:
-    return Cautions(*(getattr(memory, name) for name in Cautions.__struct_fields__))
+            told = replace(told, offered=self._kept.offered, committed=self._kept.committed)
+        if not isinstance(o.disk, Known) or told == self._kept or o.now - self._failed < AGAIN:
+            return
+        if self.write(told):
+            self._kept = told
+        else:
+            self._failed = o.now
 
 
 class _File(Struct, frozen=True):

@@ -204,7 +204,7 @@ class Loop:
             self.dismissed = True
             self._stop()
         if isinstance(ticked.decision.step, Hold):
-            self.cautions.keep(self.memory, o)
+            self.cautions.keep(self.memory.cautions, o)
             self.journal.waited(ticked, o, self.world.wall())
             self._failures = 0
             return False

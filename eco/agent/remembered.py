@@ -30,13 +30,15 @@ def recall(kind: type[T], path: Path, what: str) -> T | None:
         return None
 
 
-def remember(path: Path, record: object, what: str) -> None:
-    """Put the record in the place of the one before, durably; a start does not wait for one that is there."""
+def remember(path: Path, record: object, what: str) -> bool:
+    """Whether the record has durably taken the place of the one before; a start does not wait for one that is there."""
     content = dump(record)
     with suppress(OSError):
         if path.read_bytes() == content:
-            return
+            return True
     try:
         Durable().replace("remember", path, content)
     except Unavailable as trouble:
         log.warning("%s could not be remembered: %s", what, trouble)
+        return False
+    return True

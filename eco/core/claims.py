@@ -18,10 +18,9 @@ from eco.core.survivors import (
     archive_of,
     best,
     beyond,
-    data_sets,
+    complete,
     generation_told,
     is_witness,
-    lossless,
     ordered,
     passing,
     strangers,
@@ -151,7 +150,7 @@ def _unheard(view: View, memory: Memory, policy: Policy) -> str:
     """A listed instance that does not report may hold a learner's log: it is given some time. One that was seen to be
     a learner is awaited as a voter is, unless the frozen logs prove that it has nothing more."""
     silent, waited = strangers(view), leaderless(view, memory)
-    learners = [name for name in silent if name in memory.last_learners]
+    learners = [name for name in silent if name in memory.cautions.last_learners]
     if learners and not complete(view, memory) and (policy.recovery_waits or waited < policy.recovery_patience):
         way_out = f"or say that it is lost: eco recover --lost {learners[0]}"
         return f"awaiting {listed(learners)}, whose log may be the longest, as it was a learner; {way_out}"
@@ -165,7 +164,7 @@ def _fallen_silent(view: View, memory: Memory, policy: Policy) -> str:
     if not patient or complete(view, memory) or any(order.accept_data_loss for order in view.orders):
         return ""
     source = best(view)
-    return awaited_for(view, {s.holder for s in memory.offered if source is None or beyond(s, source)})
+    return awaited_for(view, {s.holder for s in memory.cautions.offered if source is None or beyond(s, source)})
 
 
 def awaited_for(view: View, more: set[str]) -> str:
@@ -291,13 +290,6 @@ def _unread(view: View, memory: Memory) -> str:
     if (savers := view.savers) and not order and not complete(view, memory):
         return f"awaiting the snapshot that {listed(savers)} is storing"
     return unusable(view, order)
-
-
-def complete(view: View, memory: Memory) -> bool:
-    """Whether the frozen logs prove that nothing is missing, and nobody has called more committed than they reach."""
-    generation, index = memory.committed
-    reach = max((s.last_index for s in data_sets(view) if s.generation == generation), default=0)
-    return lossless(view) and (generation != view.newest or index <= reach)
 
 
 def leaderless(view: View, memory: Memory) -> float:

@@ -7,10 +7,12 @@ from typing import TYPE_CHECKING
 
 from msgspec import Struct, field
 
+from eco.core.model import DataSet  # noqa: TC001 - cautions are read from a file by their types
+
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
-    from eco.core.model import DataSet, Id, Setup
+    from eco.core.model import Id, Setup
     from eco.core.steps import Step
 
 
@@ -47,11 +49,35 @@ class Lack(Struct, frozen=True):
     most: bool = False
 
 
+class Cautions(Struct, frozen=True):
+    """What was told against going on by a source that may fall silent. It rests on no clock, and outlasts a reboot."""
+
+    stored: str = ""
+    """What the store was seen to have of a cluster, in words: its newest charter, else snapshots."""
+    last_learners: tuple[str, ...] = ()
+    """The names of the learners when a quorum was last seen to serve."""
+    offered: tuple[DataSet, ...] = ()
+    """What peers have last said that they hold, since a quorum was seen to serve."""
+    elsewhere: tuple[str, ...] = ()
+    """The peers that were last seen to keep this cluster's records in another store, while mine has no charter."""
+    orders: dict[str, bool] = field(default_factory=dict)
+    """The nonces of the orders that were last seen to be open, and whether a quorum has served since."""
+    unrecorded: bool = False
+    """A quorum has served since the registry could last be asked: an order that is new to me may be older than that."""
+    rival: str = ""
+    """What the store has said against my data: it has another owner, another id, or another cluster with its number."""
+    outdone: str = ""
+    """Why the records, when they could last be read, kept my data from being started at all."""
+    outvoted: str = ""
+    """Why they had me leave it to others to start first, as disks were set back; until a quorum serves."""
+    committed: tuple[int, int] = (0, 0)
+    """The generation of my data, and the highest index that was called committed since a quorum was seen to serve."""
+
+
 class Memory(Struct, frozen=True):
     """What the next tick needs of the earlier ones; all times on the observation's clock.
 
-    It only ever delays an act. An agent that was restarted begins with a fresh one, and what `eco.agent.cautions` has
-    kept.
+    It only ever delays an act. An agent that was restarted begins with a fresh one, but for its `cautions`.
     """
 
     looked: float | None = None
@@ -81,26 +107,7 @@ class Memory(Struct, frozen=True):
     """A quorum was seen to serve, and all has been watched since: no newer generation can have come and gone."""
     generations: tuple[tuple[int, float], ...] = ()
     """The last few that were the newest in the registry, and when each was first seen to be."""
-    stored: str = ""
-    """What the store was seen to have of a cluster, in words: its newest charter, else snapshots."""
-    last_learners: tuple[str, ...] = ()
-    """The names of the learners when a quorum was last seen to serve."""
-    offered: tuple[DataSet, ...] = ()
-    """What peers have last said that they hold, since a quorum was seen to serve."""
-    elsewhere: tuple[str, ...] = ()
-    """The peers that were last seen to keep this cluster's records in another store, while mine has no charter."""
-    orders: Mapping[str, bool] = field(default_factory=dict)
-    """The nonces of the orders that were last seen to be open, and whether a quorum has served since."""
-    unrecorded: bool = False
-    """A quorum has served since the registry could last be asked: an order that is new to me may be older than that."""
-    rival: str = ""
-    """What the store has said against my data: it has another owner, another id, or another cluster with its number."""
-    outdone: str = ""
-    """Why the records, when they could last be read, kept my data from being started at all."""
-    outvoted: str = ""
-    """Why they had me leave it to others to start first, as disks were set back; until a quorum serves."""
-    committed: tuple[int, int] = (0, 0)
-    """The generation of my data, and the highest index that was called committed since a quorum was seen to serve."""
+    cautions: Cautions = Cautions()
     leader_agent_silent_since: float | None = None
     alive: tuple[int, float] | None = None
     """The `alive` counter and when it was first seen at that value."""

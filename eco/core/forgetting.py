@@ -55,7 +55,7 @@ def outvoted(view: View, memory: Memory, policy: Policy) -> str:
 
 def ever_committed(view: View, memory: Memory) -> int:
     """The highest raft index that anything has called committed in this outage: who falls silent takes nothing back."""
-    generation, index = memory.committed
+    generation, index = memory.cautions.committed
     return max(view.committed, index if generation == view.generation else 0)
 
 
@@ -145,7 +145,7 @@ def _awaited(view: View, committed: int, *, patient: bool) -> str:
 def _off_the_record(view: View, memory: Memory) -> str:
     """A learner that has told of more than any log here holds, and is silent."""
     reach = max(view.logs.values(), default=0)
-    ours = (s for s in memory.offered if s.generation == view.generation and s.place == MEMBER)
+    ours = (s for s in memory.cautions.offered if s.generation == view.generation and s.place == MEMBER)
     return awaited_for(view, {s.holder for s in ours if s.last_index > reach})
 
 

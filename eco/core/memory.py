@@ -1,5 +1,4 @@
-"""What is carried from one tick to the next: since when something has been so, and what was told against going on by
-a source that may fall silent (decision 49).
+"""What is carried from one tick to the next: since when something has been so, and the cautions.
 
 Memory only ever delays an act. A fact that cannot be seen at this look resets its clock, so an
 agent that was restarted, or woke from a long pause, starts every patience anew.
@@ -12,11 +11,11 @@ from typing import TYPE_CHECKING
 from msgspec.structs import replace
 
 from eco.core import forgetting
+from eco.core.cautions import cautioned
 from eco.core.claims import RELAPSES
-from eco.core.model import MEMBER, Data, DataSet, Holding, Running
+from eco.core.model import Running
 from eco.core.news import aloof
 from eco.core.sight import Known
-from eco.core.situation import disowned
 from eco.core.upkeep import is_slow
 from eco.core.view import Evidence
 
@@ -60,16 +59,7 @@ def remember(view: View, memory: Memory, policy: Policy) -> Memory:
         asked=asked,
         witnessed=(memory.witnessed or view.quorum_seen) and not _passed_by(view, asked),
         generations=_generations(view, memory),
-        stored=_stored(view, memory),
-        last_learners=tuple(sorted(map(view.name_of, view.learners))) if view.quorum_seen else memory.last_learners,
-        offered=_offered(view, memory),
-        elsewhere=(view.elsewhere or memory.elsewhere) if view.charter is None else (),
-        orders=_orders(view, memory),
-        unrecorded=view.registry is None and (_served(view) or memory.unrecorded),
-        rival=_rival(view, memory),
-        outdone=_outdone(view, memory),
-        outvoted=_outvoted(view, memory, policy),
-        committed=_committed(view, memory),
+        cautions=cautioned(view, memory, policy),
         leader_agent_silent_since=_since(
             memory.leader_agent_silent_since, view.o.now, so=view.serving and not _leader_agent_lives(view)
         ),
@@ -118,79 +108,6 @@ def _generations(view: View, memory: Memory) -> tuple[tuple[int, float], ...]:
     if view.charter is None or view.charter.number in dict(memory.generations):
         return memory.generations
     return (*memory.generations, (view.charter.number, view.o.now))[-RELAPSES:]
-
-
-def _stored(view: View, memory: Memory) -> str:
-    if view.charter is not None:
-        return f"the charter of generation {view.charter.number}"
-    return memory.stored or ("snapshots" if view.registry is not None and view.registry.snapshots else "")
-
-
-def _offered(view: View, memory: Memory) -> tuple[DataSet, ...]:
-    """Who is silent, or may lack its volume, takes back nothing."""
-    if view.quorum_seen:
-        return ()
-    telling = {name: r for name, r in sorted(view.reports.items()) if r.holding is not Holding.LATE}
-    sets = [s for s in memory.offered if s.holder not in telling]
-    for name, r in telling.items():
-        if r.generation and r.last_index and not view.is_alien(r):
-            sets.append(
-                DataSet(name, MEMBER, r.generation, r.incarnation, r.last_term, r.last_index, "", r.registry_id)
-            )
-        sets += [replace(aside, holder=name) for aside in r.aside]
-    return tuple(sets)
-
-
-def _orders(view: View, memory: Memory) -> dict[str, bool]:
-    known = memory.orders if view.registry is None else [order.nonce for order in view.orders]
-    return {nonce: _served(view) or memory.orders.get(nonce, memory.unrecorded) for nonce in known}
-
-
-def _served(view: View) -> bool:
-    """Without the registry no other cluster is looked at than that of my data: of a newer one its agents tell."""
-    newer = (r for r in view.reports.values() if r.registry_id == view.my_registry and r.generation > view.generation)
-    return view.quorum_seen or (view.registry is None and any(r.serving for r in newer))
-
-
-def _rival(view: View, memory: Memory) -> str:
-    """Only records that can be read take it back, or an emptied store beside my quorum; and a provider that says whose
-    this group is, where they have an owner."""
-    if view.disk is not None and view.disk.data is Data.ABSENT:
-        return ""
-    read = view.disk is not None and (view.charter is not None or (view.serving and view.registry is not None))
-    named = view.group is not None and (view.group.identity != "" or not view.group.partial)
-    ownerless = view.registry is not None and not view.registry.owner
-    return disowned(view) or ("" if read and (named or ownerless) else memory.rival)
-
-
-def _outdone(view: View, memory: Memory) -> str:
-    """Also of data on which an etcd runs in vain: the look after its end may find no store."""
-    if _is_moot(view) or view.serving:
-        return ""
-    if view.charter is None:
-        return memory.outdone
-    older = 0 < view.generation < view.charter.number and not view.reunited
-    return f"my data is of before generation {view.charter.number}" if older else view.outgrown
-
-
-def _outvoted(view: View, memory: Memory, policy: Policy) -> str:
-    if _is_moot(view) or view.quorum_seen or isinstance(view.o.process, Running):
-        return ""
-    if view.charter is None:
-        return memory.outvoted
-    return forgetting.outvoted(view, memory, policy) if view.reverted else ""
-
-
-def _committed(view: View, memory: Memory) -> tuple[int, int]:
-    if view.quorum_seen:
-        return 0, 0
-    return (view.generation, forgetting.ever_committed(view, memory)) if view.generation else memory.committed
-
-
-def _is_moot(view: View) -> bool:
-    """Whether my data is gone, or may give way to what was made ready: a swap ends without the records."""
-    disk = view.disk
-    return disk is not None and (disk.data is Data.ABSENT or disk.stamp.side is not None)
 
 
 def _since(earlier: float | None, now: float, *, so: bool) -> float | None:
@@ -266,7 +183,7 @@ def _has_moved(before: tuple[int, float] | None, alive: tuple[int, float] | None
 def _alive(view: View, memory: Memory) -> tuple[int, float] | None:
     """The counter, and since when it stands still. Time in which the registry could not be asked counts against that:
     who serves may not have been able to beat either. One that has lost its charters tells nothing, but to an order."""
-    if view.registry is None or (memory.stored and view.charter is None and not view.orders):
+    if view.registry is None or (memory.cautions.stored and view.charter is None and not view.orders):
         if memory.alive is None or memory.looked is None:
             return memory.alive
         counter, since = memory.alive

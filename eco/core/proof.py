@@ -29,10 +29,10 @@ from eco.core.survivors import (
     archive_of,
     beyond,
     breach,
+    complete,
     data_sets,
     generation_told,
     is_witness,
-    lossless,
     ordered,
     passing,
     reference,
@@ -108,7 +108,7 @@ def burn(step: Burn, view: View, memory: Memory) -> str:
     """
     pledge = view.disk.stamp.pledge if view.disk else None
     number = pledge.number if pledge is not None and view.charter_of(pledge.number) is None else 0
-    void = bool(view.orders) and (view.leading or any(memory.orders.values()))
+    void = bool(view.orders) and (view.leading or any(memory.cautions.orders.values()))
     bound = number == step.number or (view.quorum_seen and number != 0) or void
     due = (min(number, view.next_number) or view.next_number) == step.number
     fits = bound and due and view.charter_of(step.number) is None
@@ -185,8 +185,8 @@ def founding(step: Found, view: View, memory: Memory, policy: Policy) -> str:
         return "I2: what may be lost is not said"
     if view.charter is None:
         everyone = tuple(Voter(i.name, "", (), incarnation=_incarnation(view, i.name)) for i in present(view))
-        return emptiness(view, everyone) or greeted(everyone, registry) or _outranked(view, side)
-    return _lineage(view, memory, policy) or _outranked(view, side) or _lossy(view, side)
+        return emptiness(view, everyone) or greeted(everyone, registry) or _outranked(view, memory, side)
+    return _lineage(view, memory, policy) or _outranked(view, memory, side) or _lossy(view, memory, side)
 
 
 def _incarnation(view: View, name: str) -> str:
@@ -242,7 +242,7 @@ def _in_force(view: View, memory: Memory, policy: Policy) -> str:
         unknown = all(view.evidence(v) is Evidence.UNKNOWN and v.name != view.o.me for v in free)
         silences = [view.o.now - memory.heard[v.member_id] for v in free if v.member_id in memory.heard]
         patient = not policy.recovery_waits and min([waited, *silences]) >= policy.recovery_patience
-        excused = unknown and (patient or (view.orders != () and lossless(view)))
+        excused = unknown and (patient or (view.orders != () and complete(view, memory)))
         if len(free) >= majority(len(voters)) or (free and not excused):
             return f"I4: {free[0].name} may take part in a quorum"
     everyone = [v for voters in view.voter_sets for v in voters]
@@ -268,7 +268,7 @@ def _unproven_wipe(view: View, voter: Voter) -> bool:
     return weak and view.evidence(voter) is Evidence.WIPED
 
 
-def _outranked(view: View, side: Side) -> str:
+def _outranked(view: View, memory: Memory, side: Side) -> str:
     """I1: nothing that can be read reaches further than what the side directory was made from."""
     told = archive.snapshots if (archive := archive_of(view)) is not None else ()
     logs = data_sets(view)
@@ -278,9 +278,9 @@ def _outranked(view: View, side: Side) -> str:
         return "" if side.source == order.snapshot else "I1: an operator ordered another snapshot"
     hopeless = view.o.work.hopeless if view.o.work.number == view.next_number else {}
     snapshots = [s for s in told if s.key not in hopeless]
-    if not isinstance(view.o.archive, Known) and not lossless(view):
+    if not isinstance(view.o.archive, Known) and not complete(view, memory):
         return "I1: the snapshots are not known, and one of them may reach further"
-    if view.savers and not order and not lossless(view):
+    if view.savers and not order and not complete(view, memory):
         return "I1: a snapshot is being stored, and may reach further"
     if side.origin is Origin.SNAPSHOT:
         used = next((s for s in snapshots if s.key == side.source), None)
@@ -310,7 +310,7 @@ def _past(view: View, reached: int) -> str:
     return f"I1: {min(open_)} may hold more of an earlier generation" if open_ else ""
 
 
-def _lossy(view: View, side: Side) -> str:
+def _lossy(view: View, memory: Memory, side: Side) -> str:
     """I8: revisions are raised unless it is proven that none is missing."""
-    proven = side.origin is Origin.SURVIVOR and lossless(view)
+    proven = side.origin is Origin.SURVIVOR and complete(view, memory)
     return "" if side.bump or proven else "I8: revisions are not raised, although some may be missing"

@@ -17,7 +17,7 @@ from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
 
-from eco.core.claims import UNLISTED, complete, electing, obstacle_to_claim, obstacle_to_source
+from eco.core.claims import UNLISTED, electing, obstacle_to_claim, obstacle_to_source
 from eco.core.instants import instant
 from eco.core.model import (
     MEMBER,
@@ -42,6 +42,7 @@ from eco.core.survivors import (
     archive_of,
     best,
     breach,
+    complete,
     data_sets,
     described,
     no_source,
@@ -159,7 +160,7 @@ def frozen(view: View, memory: Memory, policy: Policy) -> Step:
 
 def outlived(view: View, memory: Memory) -> Burn | None:
     """An order that no leader could burn is burnt by whoever has seen its outage end, with or without data."""
-    if not any(memory.orders.values()):
+    if not any(memory.cautions.orders.values()):
         return None
     return Burn(view.next_number, "a quorum has served without the store, and an order may be older: it is void")
 

@@ -115,10 +115,11 @@ def _earlier_life(view: View, memory: Memory, policy: Policy) -> str:
     charter, registry = view.charter, view.registry
     if any(order.accept_data_loss for order in view.orders):
         return unwatched_word(view, memory, policy)
-    if elsewhere := sorted({*memory.elsewhere, *(name for r in view.reports.values() for name in r.elsewhere)}):
+    told = memory.cautions
+    if elsewhere := sorted({*told.elsewhere, *(name for r in view.reports.values() for name in r.elsewhere)}):
         return f"{listed(elsewhere)} had the records of this cluster in another store: give this node that one; {ANEW}"
-    if charter is None and memory.stored and not (registry is not None and registry.snapshots):
-        return f"the store had {memory.stored}, and has none now: mount it; {ANEW}"
+    if charter is None and told.stored and not (registry is not None and registry.snapshots):
+        return f"the store had {told.stored}, and has none now: mount it; {ANEW}"
     if charter is None or registry is None:
         beaten = registry is not None and registry.alive.counter > 0
         return "a cluster has lived under this registry, which has lost its charter" if beaten else ""

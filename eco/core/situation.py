@@ -90,7 +90,8 @@ def alien(view: View, memory: Memory, _policy: Policy) -> str:
     swapping = stamp.side is not None and stamp.side.swapping  # the new data may lie there, under the old stamp
     if stamp.cluster_id and disk.cluster_id and stamp.cluster_id != disk.cluster_id and not swapping:
         return f"the data is of cluster id {disk.cluster_id}, its stamp says {stamp.cluster_id}"
-    return disowned(view) or (memory.rival and f"as store and provider last said ({FORGET}), {memory.rival}")
+    rival = memory.cautions.rival
+    return disowned(view) or (rival and f"as store and provider last said ({FORGET}), {rival}")
 
 
 def disowned(view: View) -> str:
@@ -205,7 +206,7 @@ def unstartable(view: View, memory: Memory, policy: Policy) -> str:
 
 def _recalled(view: View, memory: Memory) -> str:
     """Only the records tell that a disk was set back, and a store that fails does not take back what they have told."""
-    told = memory.outdone or memory.outvoted
+    told = memory.cautions.outdone or memory.cautions.outvoted
     return f"awaiting the records in the store ({FORGET}), by which {told}" if told and view.charter is None else ""
 
 
@@ -214,7 +215,7 @@ def _outdated(view: View, memory: Memory) -> str:
     that charter."""
     telling = {name for name, report in view.reports.items() if report.holding is not Holding.LATE}
     named = {name for order in view.orders for name, _ in order.lost}
-    for s in memory.offered:
+    for s in memory.cautions.offered:
         listed_ = view.group is None or view.presence(s.holder) is Presence.PRESENT
         given_up = s.holder in named or (view.orders != () and not listed_)
         newer = s.registry_id == view.my_registry != "" and s.generation > view.newest > 0

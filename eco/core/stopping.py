@@ -256,7 +256,7 @@ def _left(view: View, memory: Memory, policy: Policy, *, final: bool) -> Step:
         return Hold("my database is being rewritten: etcd is started after that, so that it can be removed in order")
     removed = process.exit is Exit.REMOVED
     why = dormant(view, memory, policy)
-    if why and not (removed or memory.rival) and process.not_before <= view.o.now:
+    if why and not (removed or memory.cautions.rival) and process.not_before <= view.o.now:
         if doubt := unstartable(view, memory, policy):
             return Hold(doubt)
         return Start(f"{why}; it is started once more, so that it can be removed in order")

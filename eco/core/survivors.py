@@ -167,6 +167,13 @@ def lossless(view: View) -> bool:
     return bool(sets) and proven and not _forgotten(view)
 
 
+def complete(view: View, memory: Memory) -> bool:
+    """Whether the frozen logs prove that nothing is missing, and nobody has called more committed than they reach."""
+    generation, index = memory.cautions.committed
+    reach = max((s.last_index for s in data_sets(view) if s.generation == generation), default=0)
+    return lossless(view) and (generation != view.newest or index <= reach)
+
+
 def _forgotten(view: View) -> bool:
     """Whether more was committed than any log reaches: disks were set back, and another one may have it."""
     archive = archive_of(view)

@@ -68,7 +68,7 @@ def vet(step: Step, view: View, memory: Memory, policy: Policy) -> str:  # noqa:
         case Swap() | Forfeit():
             return proof.swap(step, view)
         case Start():
-            return _start(step, view) or (f"I3: {memory.rival}" if memory.rival else "")
+            return _start(step, view) or (f"I3: {memory.cautions.rival}" if memory.cautions.rival else "")
         case Restart():
             return _renew(view, memory, policy) if step.renews else _restart(view)
         case Rewrite():

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING
 
 from eco.agent.backup import Backups
 from eco.agent.care import Care
-from eco.agent.cautions import NONE, Cautions, Keeper
+from eco.agent.cautions import NONE, Keeper
 from eco.agent.journal import Journal, gist
 from eco.agent.loop import Loop
 from eco.agent.restoring import Restoring
@@ -38,7 +38,7 @@ from eco.status.page import compose
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
 
-    from eco.core.decision import Decision
+    from eco.core.decision import Cautions, Decision
     from eco.core.model import Instance, Observation
     from eco.sim.machine import Machine
     from eco.sim.stage import Stage
@@ -231,9 +231,10 @@ class Agent:
         store, cautions = self.machine.volume.cautions
         return cautions if store is self.machine.store else NONE
 
-    def _cautioned(self, cautions: Cautions) -> None:
+    def _cautioned(self, cautions: Cautions) -> bool:
         if not self.machine.volume.trouble:
             self.machine.volume.cautions = self.machine.store, cautions
+        return not self.machine.volume.trouble
 
     def _show(self, o: Observation, decision: Decision, seconds: float) -> None:
         view = view_of(o)

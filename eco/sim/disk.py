@@ -13,13 +13,14 @@ from typing import TYPE_CHECKING, Protocol
 
 from msgspec.structs import replace
 
-from eco.agent.cautions import NONE, Cautions
+from eco.agent.cautions import NONE
 from eco.core.model import MEMBER, Data, DataSet, Disk, Restored, Stamp
 from eco.errors import Bug, Corrupt, Unavailable
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
+    from eco.core.decision import Cautions
     from eco.core.model import Instance, Setup
     from eco.sim.etcd import Files
 

@@ -8,9 +8,9 @@ from typing import TYPE_CHECKING
 import pytest
 from msgspec.structs import replace
 
-from eco.agent.cautions import on_disk
+from eco.agent.cautions import AGAIN, NONE, on_disk
 from eco.config.model import Config, EtcdConfig, LogConfig, SnapshotConfig
-from eco.core.decision import Memory
+from eco.core.decision import Cautions, Memory
 from eco.core.model import MEMBER, DataSet, Group, Running
 from eco.core.policy import Policy
 from eco.testing import MemoryStore, Roll
@@ -22,7 +22,7 @@ if TYPE_CHECKING:
     from eco.core.model import Observation
 
 HOLDING, WIPED = scene(mine(), {}), scene(bare(), {})
-TOLD = Memory(
+TOLD = Cautions(
     stored="snapshots",
     last_learners=("d",),
     offered=(DataSet("d", MEMBER, 3, "id", 2, 70),),
@@ -56,21 +56,19 @@ def file(config: Config) -> Path:
     return config.etcd.data_dir / "cautions.json"
 
 
-def lived(config: Config, memory: Memory, o: Observation = HOLDING) -> Memory:
-    """What an agent knows at its first look, before it comes to know `memory`."""
+def lived(config: Config, told: Cautions, o: Observation = HOLDING) -> Cautions:
+    """What an agent knows at its first look, before it comes to know `told`."""
     keeper = on_disk(file(config), config)
     known = keeper.recall(Memory(), o)
-    keeper.keep(memory, o)
-    return known
+    keeper.keep(told, o)
+    return known.cautions
 
 
-def test_the_next_life_knows_what_was_told_until_that_is_taken_back_and_no_patience_that_went_by(
-    config: Config,
-) -> None:
-    lived(config, replace(TOLD, leaderless_since=1.0, witnessed=True))
+def test_the_next_life_knows_what_was_told_until_that_is_taken_back(config: Config) -> None:
+    lived(config, TOLD)
 
-    assert lived(config, Memory()) == TOLD
-    assert lived(config, Memory()) == Memory()
+    assert lived(config, NONE) == TOLD
+    assert lived(config, NONE) == NONE
 
 
 def test_what_was_learnt_of_another_store_or_cluster_does_not_count(config: Config) -> None:
@@ -78,7 +76,7 @@ def test_what_was_learnt_of_another_store_or_cluster_does_not_count(config: Conf
 
     moved = configured(config, snapshot=SnapshotConfig(provider="file", settings={"dir": "two"}))
 
-    assert lived(moved, Memory()) == lived(configured(config, cluster="other"), Memory()) == Memory()
+    assert lived(moved, NONE) == lived(configured(config, cluster="other"), NONE) == NONE
 
 
 def test_a_volume_that_is_mounted_late_is_read_and_yields_to_what_is_known_by_now(config: Config) -> None:
@@ -86,11 +84,13 @@ def test_a_volume_that_is_mounted_late_is_read_and_yields_to_what_is_known_by_no
     keeper.recall(Memory(), WIPED)
     lived(config, TOLD)
 
-    assert keeper.recall(Memory(committed=(3, 90)), HOLDING) == replace(TOLD, committed=(3, 90))
+    known = keeper.recall(Memory(cautions=Cautions(committed=(3, 90))), HOLDING)
+
+    assert known.cautions == replace(TOLD, committed=(3, 90))
 
 
 def test_an_election_writes_nothing_of_how_far_logs_reach(config: Config) -> None:
-    lived(config, Memory(committed=TOLD.committed, offered=TOLD.offered), replace(HOLDING, process=Running(1, 0.0)))
+    lived(config, Cautions(committed=TOLD.committed, offered=TOLD.offered), replace(HOLDING, process=Running(1, 0.0)))
 
     assert not file(config).exists()
 
@@ -101,5 +101,18 @@ def test_a_file_that_says_nothing_of_use_is_told_and_passed_over(
 ) -> None:
     file(config).write_text(text)
 
-    assert lived(config, Memory()) == Memory()
+    assert lived(config, NONE) == NONE
     assert "cautions.json" in caplog.text
+
+
+def test_what_could_not_be_written_is_tried_again_but_not_at_every_look(config: Config) -> None:
+    keeper = on_disk(file(config), config)
+    file(config).mkdir()
+    keeper.keep(TOLD, HOLDING)
+    file(config).rmdir()
+
+    keeper.keep(TOLD, replace(HOLDING, now=HOLDING.now + 1))
+    assert not file(config).exists()
+
+    keeper.keep(TOLD, replace(HOLDING, now=HOLDING.now + AGAIN))
+    assert lived(config, NONE) == TOLD

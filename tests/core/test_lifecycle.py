@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 from msgspec.structs import replace
 
-from eco.core.decision import Memory, Situation
+from eco.core.decision import Cautions, Memory, Situation
 from eco.core.drawing import BEGINNINGS, BY_OTHERS, LEADS, End, document
 from eco.core.lifecycle import TABLE
 from eco.core.model import ArchiveView, Group, Instance, Join, Observation, Origin, Running, Setup, Upkeep
@@ -241,7 +241,7 @@ def test_every_step_of_the_table_is_taken_in_some_world() -> None:
         (at_once.situation, type(at_once.step))
         for at_once in (tick(Memory(), o, POLICY) for o in (*moved, replace(bystander(), peers={}, group=TERMINATED)))
     }
-    seen = Memory(orders={"n": True}, leaderless_since=0.0, looked=NOW)
+    seen = Memory(cautions=Cautions(orders={"n": True}), leaderless_since=0.0, looked=NOW)
     orders = (ordered(bystander()), ordered(bereft()), ordered(bereft(), accept_data_loss=True))
     taken |= {(outlived.situation, type(outlived.step)) for outlived in (tick(seen, o, POLICY) for o in orders)}
     assert declared <= taken

@@ -12,11 +12,10 @@ from typing import TYPE_CHECKING, Any, TypeVar, cast
 import msgspec
 
 from eco.agent.journal import as_json
-from eco.core.decision import Lack, Memory, Situation
+from eco.core.decision import Cautions, Lack, Memory, Situation
 from eco.core.model import (
     ArchiveView,
     Cluster,
-    DataSet,
     Disk,
     Group,
     Instance,
@@ -177,16 +176,7 @@ _MEMORY: dict[str, Read] = {
     "asked": _plain(float | None),
     "witnessed": _plain(bool),
     "generations": _plain(tuple[tuple[int, float], ...]),
-    "stored": _plain(str),
-    "last_learners": _plain(tuple[str, ...]),
-    "offered": _plain(tuple[DataSet, ...]),
-    "elsewhere": _plain(tuple[str, ...]),
-    "orders": _plain(dict[str, bool]),
-    "unrecorded": _plain(bool),
-    "rival": _plain(str),
-    "outdone": _plain(str),
-    "outvoted": _plain(str),
-    "committed": _plain(tuple[int, int]),
+    "cautions": _plain(Cautions),
     "leader_agent_silent_since": _plain(float | None),
     "alive": _plain(tuple[int, float] | None),
     "lack": _plain(Lack),

@@ -1,0 +1,111 @@
+"""What was told against going on is not taken back by silence (decision 49).
+
+Each caution is renewed from its source at every look, and stays as it was while that source says nothing. None ever
+lets a step happen that would not happen without it.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from msgspec.structs import replace
+
+from eco.core import forgetting
+from eco.core.decision import Cautions
+from eco.core.model import MEMBER, Data, DataSet, Holding, Running
+from eco.core.situation import disowned
+
+if TYPE_CHECKING:
+    from eco.core.decision import Memory
+    from eco.core.policy import Policy
+    from eco.core.view import View
+
+
+def cautioned(view: View, memory: Memory, policy: Policy) -> Cautions:
+    """The cautions as of this look."""
+    told = memory.cautions
+    return Cautions(
+        stored=_stored(view, told),
+        last_learners=tuple(sorted(map(view.name_of, view.learners))) if view.quorum_seen else told.last_learners,
+        offered=_offered(view, told),
+        elsewhere=(view.elsewhere or told.elsewhere) if view.charter is None else (),
+        orders=_orders(view, told),
+        unrecorded=view.registry is None and (_served(view) or told.unrecorded),
+        rival=_rival(view, told),
+        outdone=_outdone(view, told),
+        outvoted=_outvoted(view, memory, policy),
+        committed=_committed(view, memory),
+    )
+
+
+def _stored(view: View, told: Cautions) -> str:
+    if view.charter is not None:
+        return f"the charter of generation {view.charter.number}"
+    return told.stored or ("snapshots" if view.registry is not None and view.registry.snapshots else "")
+
+
+def _offered(view: View, told: Cautions) -> tuple[DataSet, ...]:
+    """Who is silent, or may lack its volume, takes back nothing."""
+    if view.quorum_seen:
+        return ()
+    telling = {name: r for name, r in sorted(view.reports.items()) if r.holding is not Holding.LATE}
+    sets = [s for s in told.offered if s.holder not in telling]
+    for name, r in telling.items():
+        if r.generation and r.last_index and not view.is_alien(r):
+            sets.append(
+                DataSet(name, MEMBER, r.generation, r.incarnation, r.last_term, r.last_index, "", r.registry_id)
+            )
+        sets += [replace(aside, holder=name) for aside in r.aside]
+    return tuple(sets)
+
+
+def _orders(view: View, told: Cautions) -> dict[str, bool]:
+    known = told.orders if view.registry is None else [order.nonce for order in view.orders]
+    return {nonce: _served(view) or told.orders.get(nonce, told.unrecorded) for nonce in known}
+
+
+def _served(view: View) -> bool:
+    """Without the registry no other cluster is looked at than that of my data: of a newer one its agents tell."""
+    newer = (r for r in view.reports.values() if r.registry_id == view.my_registry and r.generation > view.generation)
+    return view.quorum_seen or (view.registry is None and any(r.serving for r in newer))
+
+
+def _rival(view: View, told: Cautions) -> str:
+    """Only records that can be read take it back, or an emptied store beside my quorum; and a provider that says whose
+    this group is, where they have an owner."""
+    if view.disk is not None and view.disk.data is Data.ABSENT:
+        return ""
+    read = view.disk is not None and (view.charter is not None or (view.serving and view.registry is not None))
+    named = view.group is not None and (view.group.identity != "" or not view.group.partial)
+    ownerless = view.registry is not None and not view.registry.owner
+    return disowned(view) or ("" if read and (named or ownerless) else told.rival)
+
+
+def _outdone(view: View, told: Cautions) -> str:
+    """Also of data on which an etcd runs in vain: the look after its end may find no store."""
+    if _is_moot(view) or view.serving:
+        return ""
+    if view.charter is None:
+        return told.outdone
+    older = 0 < view.generation < view.charter.number and not view.reunited
+    return f"my data is of before generation {view.charter.number}" if older else view.outgrown
+
+
+def _outvoted(view: View, memory: Memory, policy: Policy) -> str:
+    if _is_moot(view) or view.quorum_seen or isinstance(view.o.process, Running):
+        return ""
+    if view.charter is None:
+        return memory.cautions.outvoted
+    return forgetting.outvoted(view, memory, policy) if view.reverted else ""
+
+
+def _committed(view: View, memory: Memory) -> tuple[int, int]:
+    if view.quorum_seen:
+        return 0, 0
+    return (view.generation, forgetting.ever_committed(view, memory)) if view.generation else memory.cautions.committed
+
+
+def _is_moot(view: View) -> bool:
+    """Whether my data is gone, or may give way to what was made ready: a swap ends without the records."""
+    disk = view.disk
+    return disk is not None and (disk.data is Data.ABSENT or disk.stamp.side is not None)
