@@ -15,6 +15,7 @@ from eco.core.decision import Lack
 from eco.core.model import MEMBER, Holding, Stopped
 from eco.core.quorum import majority
 from eco.core.seeding import listed
+from eco.core.survivors import forgetful
 from eco.core.view import LOST
 
 if TYPE_CHECKING:
@@ -50,6 +51,7 @@ def outvoted(view: View, memory: Memory, policy: Policy) -> str:
         patience = inf if policy.recovery_waits else policy.recovery_patience
     patient = missed(view, memory) < patience
     awaited = _awaited(view, committed, patient=patient) or (_off_the_record(view, memory) if patient else "")
+    awaited = awaited or forgetful(view)
     return awaited or next((because for voters in mine if (because := _behind(view, voters, committed))), "")
 
 
@@ -62,7 +64,7 @@ def ever_committed(view: View, memory: Memory) -> int:
 def _may_start(view: View, voters: tuple[Voter, ...], committed: int, *, early: bool) -> bool:
     """Whether I lack nothing, or nobody who does was set back; or I am one of the fewer of these voters that lack
     something and may run: who runs already, then who comes first by name; not who is paused, or is not heard of soon.
-    Nor who was set back, and is not needed.
+    Nor who was set back, and is not needed, or hears too few for a quorum: the silent may be images that run.
     """
     reach, peers = view.logs, _peers(view)
     runs = {r.member_id for r in peers if r.holding is Holding.RUNNING}
@@ -70,7 +72,9 @@ def _may_start(view: View, voters: tuple[Voter, ...], committed: int, *, early: 
     back = _spare(view, voters, runs, paused)
     if view.my_id in back:
         return False
-    heard = [v for v in voters if (v.member_id in reach or early) and view.evidence(v) not in LOST]
+    left = [v for v in voters if view.evidence(v) not in LOST]
+    apart = view.my_id in view.reverted and sum(v.member_id in reach for v in left) < majority(len(voters))
+    heard = [v for v in left if v.member_id in reach or early or apart]
     lacking = [v for v in heard if reach.get(v.member_id, 0) < committed and v.member_id not in paused | (back - runs)]
     known = any(view.reached(v.member_id, view.generation) for v in voters)
     most = sum(v.member_id not in view.grown for v in lacking) >= majority(len(voters))  # of intact disks never

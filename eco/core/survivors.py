@@ -40,7 +40,7 @@ def breach(view: View, also: frozenset[Id] = frozenset()) -> str:
         if broken_by([v.member_id for v in voters], [v.member_id for v in lost]):
             how = listed([f"{v.name} ({view.evidence(v).value})" for v in lost])
             return f"of {len(voters)} voters {how} will not come back: quorum is lost for good"
-    return _displaced(view, also) or _forgetful(view, also)
+    return _displaced(view, also) or forgetful(view, also)
 
 
 def _lost(view: View, voter: Voter, also: frozenset[Id]) -> bool:
@@ -60,7 +60,7 @@ def _displaced(view: View, also: frozenset[Id]) -> str:
     return ""
 
 
-def _forgetful(view: View, also: frozenset[Id]) -> str:
+def forgetful(view: View, also: frozenset[Id] = frozenset()) -> str:
     """Every voter that can still lead lacks what was committed, as disks were set back, and who has more can not
     lead: a learner, or a damaged disk."""
     short = {member for member, index in view.logs.items() if index < view.committed} - view.grown

@@ -13,6 +13,7 @@ import sys
 from typing import TYPE_CHECKING
 
 from eco.core.policy import Policy
+from eco.sim import faults
 from eco.sim.chaos import BORN, Fault, Plan
 from eco.sim.stage import Stage, serving
 from tests.sim import plays
@@ -64,12 +65,18 @@ def store_empty(play: Plays, machine: Machine, dice: random.Random, lasts: float
     play.later(lasts, mount)
 
 
+def late(play: Plays, machine: Machine, dice: random.Random, lasts: float) -> None:
+    """A volume is mounted late, unless it is being so."""
+    if machine.volume.id == machine.own_volume:
+        faults.late(play, machine, dice, lasts)
+
+
 class Blinks(Plays):
     """A plan of one outage being played."""
 
     def __init__(self, stage: Stage, plan: Plan) -> None:
         super().__init__(stage, plan)
-        self.deeds = {"outage": outage, "store_empty": store_empty}
+        self.deeds = {"outage": outage, "store_empty": store_empty, "late": late}
 
     async def story(self) -> None:
         """From the birth until all is well again."""
@@ -102,14 +109,14 @@ def drawn(seed: int) -> Plan:
         return Fault(at, dice.choice(kinds), dice.randrange(1 << 30), dice.choice(lasts))
 
     ahead = sorted(dice.choice((0.5, 2.0, 8.0, 30.0, 150.0)) for _ in range(dice.randrange(4)))
-    faults = [fault(BLOW - seconds, BEFORE, (seconds,)) for seconds in reversed(ahead)]
-    faults.append(fault(BLOW, ("outage",), (0.0,)))
+    struck = [fault(BLOW - seconds, BEFORE, (seconds,)) for seconds in reversed(ahead)]
+    struck.append(fault(BLOW, ("outage",), (0.0,)))
     at, kinds = BLOW + GLIMPSE + dice.uniform(0, 4), dice.sample(BLINKS, 5)
     for _ in range(dice.randrange(3, 10)):
-        faults.append(fault(at, kinds, (3.0, 12.0, 40.0, 70.0)))
+        struck.append(fault(at, kinds, (3.0, 12.0, 40.0, 70.0)))
         at += dice.choice((0.0, 0.0, 1.0, 5.0, 20.0))
     names = dice.choice(("ab", "abc", "abc", "abc", "abcd", "abcde"))
-    return Plan(seed, names, Policy(), tuple(faults), dice.choice((60.0, 1800.0)), healing=True)
+    return Plan(seed, names, Policy(), tuple(struck), dice.choice((60.0, 1800.0)), healing=True)
 
 
 if __name__ == "__main__":

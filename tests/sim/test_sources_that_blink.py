@@ -27,6 +27,7 @@ from tests.sim.stories import (
     told,
     wipe,
 )
+from tests.sim.test_images_of_all_ages import forgotten_since
 from tests.sim.test_other_times import in_step, put_back
 from tests.sim.test_restored_stores import all_new_without_b, leaders, recover, restore
 from tests.sim.test_reverts_and_more import off, on
@@ -428,3 +429,55 @@ def test_a_store_that_is_put_right_takes_its_refusal_back_in_a_group_that_never_
         await stage.until(healthy("abc"), WELL, "well")
 
     played(stage, story)
+
+
+def test_images_that_cannot_hear_each_other_do_not_both_start() -> None:
+    """Each hears c, which has everything in a log that etcd does not start on."""
+
+    async def story(stage: Stage) -> None:
+        before = await power_cycled(stage)
+        await stage.for_seconds(2 * OFTEN)
+        await stage.until(in_step("c"), WELL, "in step", every=INSTANT)
+        off(stage)
+        put_back(stage, before, "ab")
+        files = stage.machines["c"].volume.files
+        assert files is not None
+        files.unstartable = True
+        stage.network.cut |= {("a", "b"), ("b", "a")}
+        on(stage, "c")
+        await stage.for_seconds(10)
+        on(stage)
+        await stage.for_seconds(60)
+
+        stage.network.heal()
+
+        await stage.until(healthy("abc"), WELL, "well")
+
+    told("abc", story, snapshots_every=100 * OFTEN)
+
+
+def test_images_do_not_pass_over_a_learner_that_has_more_than_they_and_not_all() -> None:
+    async def story(stage: Stage) -> None:
+        before = await power_cycled(stage)
+        await stage.for_seconds(2 * OFTEN)
+        stage.provider.desired = 4
+        learner = stage.add("d")
+        learner.start_agent()
+        await stage.until(lambda _: learner.process is not None, WELL, "joined", every=INSTANT)
+        stage.store.down = "503"  # so it stays a learner
+        await stage.for_seconds(20)
+        off(stage, "d")
+        stage.store.recover()
+        await stage.for_seconds(90)
+        off(stage)
+        put_back(stage, before, "abc")
+        forgotten_since(stage, learner.volume)
+
+        on(stage, "d")
+        await stage.for_seconds(3)
+        on(stage)
+
+        await stage.until(founded(2), WELL, "recovered")
+        assert stage.judge.charters[2].by == "d"
+
+    told("abc", story, snapshots_every=100 * OFTEN)
