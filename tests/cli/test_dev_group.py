@@ -116,7 +116,7 @@ def test_a_newcomer_never_takes_the_name_of_one_that_was(home: Home) -> None:
     listing = home.found(3, "127.70.0.1")
     group.write(home.group_file, listing.without("n3"))
 
-    assert home.newcomer(None).name == "n4"
+    assert [each.name for each in home.newcomers([])] == ["n4"]
 
 
 @pytest.mark.parametrize("name", ["../zzz", "a/b", "Bad_Name!", "", ".", "-a", "n\n", "store", "x" * 64])
@@ -125,7 +125,7 @@ def test_what_is_no_name_makes_no_directory_and_no_entry(home: Home, name: str) 
     before = home.listing()
 
     with pytest.raises(EcoError, match="no node's name"):
-        home.newcomer(name)
+        home.newcomers([name])
 
     assert home.listing() == before
 
@@ -133,7 +133,7 @@ def test_what_is_no_name_makes_no_directory_and_no_entry(home: Home, name: str) 
 def test_a_named_newcomer_gets_a_vacant_place(home: Home) -> None:
     listing = home.found(2, "127.70.0.1")
 
-    newcomer = home.newcomer("extra")
+    (newcomer,) = home.newcomers(["extra"])
 
     assert newcomer.name == "extra"
     assert (newcomer.address, newcomer.client_port) not in {(e.address, e.client_port) for e in listing.instances}
@@ -143,7 +143,7 @@ def test_a_taken_name_is_refused(home: Home) -> None:
     home.found(1, "127.70.0.1")
 
     with pytest.raises(EcoError, match="n1 is there already"):
-        home.newcomer("n1")
+        home.newcomers(["n1"])
 
 
 def test_an_empty_directory_says_how_to_begin(home: Home) -> None:

@@ -14,7 +14,7 @@ from eco.cli.console import Output, console, fail, say, say_json
 from eco.cli.dev import processes, starting
 from eco.cli.dev.calling import agents, etcdctl_options, page
 from eco.cli.dev.control import Order, Verb, ask
-from eco.cli.dev.home import Home
+from eco.cli.dev.home import MOST_NODES, Home
 from eco.cli.dev.places import DEFAULT_BASE, can_bind
 from eco.cli.exits import Exit
 from eco.cli.installing import ensure_etcd
@@ -55,7 +55,9 @@ def _address(text: str) -> str:
 def start(  # noqa: PLR0913  # each is an option
     context: typer.Context,
     *,
-    size: Annotated[int, typer.Option(min=1, max=9, help="Nodes of a new cluster; one that exists keeps its own.")] = 3,
+    size: Annotated[
+        int, typer.Option(min=1, max=MOST_NODES, help="Nodes of a new cluster; one that exists keeps its own.")
+    ] = 3,
     directory: DirOption = None,
     base: Annotated[
         str,

@@ -27,7 +27,7 @@ from eco.cli.text import printable
 from eco.errors import EcoError
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Iterator, Sequence
     from pathlib import Path
 
     from eco.core.model import Instance
@@ -37,6 +37,8 @@ NAME = re.compile(r"[a-z0-9](?:[a-z0-9-]{0,61}[a-z0-9])?")
 """Of a node: it becomes the name of a directory that `wipe` and `terminate` delete in, of a member and an instance."""
 TAKEN = frozenset({"store", "lock", "tls"})
 """What lies beside the nodes' directories."""
+MOST_NODES = 9
+"""Each is an agent and an etcd on this one machine."""
 LAST_WORDS = 4096
 """Bytes of a log in which its last line is looked for."""
 
@@ -169,19 +171,20 @@ class Home(Struct, frozen=True):
             self.furnish(instance)
         return listing
 
-    def newcomer(self, name: str | None) -> Instance:
-        """Name and place of one more node: the next number, or `name` in the first vacant place.
-        Raises `EcoError` when `name` is taken, or is none: it becomes a directory's name, and a member's."""
-        listing = self.listing()
-        if name is not None and (not NAME.fullmatch(name) or name in TAKEN):
-            raise EcoError(f"{name!r} is no node's name: write small letters, digits and dashes, such as d or n4")
-        if name is not None and name in {each.name for each in listing.instances}:
-            raise EcoError(f"node {name} is there already")
-        used = {home.name for home in self.nodes()} | {each.name for each in listing.instances}
-        number = 1 + max((int(each[1:]) for each in used if each[:1] == "n" and each[1:].isdecimal()), default=0)
-        first = number - 1 if name is None else len(listing.instances)
-        base = places.lowest(each.address for each in listing.instances)
-        return places.vacant(name or f"n{number}", base, first, listing.instances)
+    def newcomers(self, names: Sequence[str]) -> tuple[Instance, ...]:
+        """Names and places of further nodes: these in the first vacant places, or without any the next number. Writes
+        nothing. Raises `EcoError` unless all of them can be added."""
+        there = self.listing().instances
+        _check_newcomers(names, [each.name for each in there])
+        base = places.lowest(each.address for each in there)
+        if not names:
+            used = {home.name for home in self.nodes()} | {each.name for each in there}
+            last = max((int(each[1:]) for each in used if each[:1] == "n" and each[1:].isdecimal()), default=0)
+            return (places.vacant(f"n{last + 1}", base, last, there),)
+        placed = list(there)
+        for name in names:
+            placed.append(places.vacant(name, base, len(placed), placed))
+        return tuple(placed[len(there) :])
 
     def furnish(self, instance: Instance) -> None:
         """Make the node's directory and its configuration, unless it has one."""
@@ -198,6 +201,18 @@ class Home(Struct, frozen=True):
             shutil.rmtree(directory, ignore_errors=True)
         for path in (self.group_file, self.log):
             path.unlink(missing_ok=True)
+
+
+def _check_newcomers(names: Sequence[str], there: Sequence[str]) -> None:
+    for name in names:
+        if not NAME.fullmatch(name) or name in TAKEN:
+            raise EcoError(f"{name!r} is no node's name: write small letters, digits and dashes, such as d or n4")
+        if name in there:
+            raise EcoError(f"node {name} is there already")
+        if names.count(name) > 1:
+            raise EcoError(f"node {name} is named twice")
+    if (size := len(there) + max(len(names), 1)) > MOST_NODES:
+        raise EcoError(f"a dev cluster has at most {MOST_NODES} nodes, and this would make {size}")
 
 
 def last_line(path: Path) -> str:

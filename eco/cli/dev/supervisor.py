@@ -20,6 +20,7 @@ if TYPE_CHECKING:
 
     from eco.cli.dev.control import Order
     from eco.cli.dev.home import Home
+    from eco.core.model import Instance
 
 GRACE = 40.0
 """Seconds for all agents to stop in good order: twice what they themselves wait for their turn."""
@@ -65,7 +66,7 @@ class Supervisor:
                 self.stop()
                 return {"said": "stopping every node"}
             case Verb.ADD:
-                said = [await self._add(name) for name in order.nodes or (None,)]
+                said = await self._add(self.home.newcomers(order.nodes))
             case _:
                 said = await asyncio.gather(*(self._hurt(keeper, order) for keeper in self._named(order)))
         if order.do is Verb.TERMINATE:
@@ -103,14 +104,18 @@ class Supervisor:
             timer.cancel()
         await asyncio.gather(*(keeper.stop(GRACE, self._hurry) for keeper in self.keepers.values()))
 
-    async def _add(self, name: str | None) -> str:
-        instance = self.home.newcomer(name)
-        self.home.furnish(instance)
-        listing = self.home.listing().having(instance)
+    async def _add(self, newcomers: tuple[Instance, ...]) -> list[str]:
+        """All are listed before anything is awaited: another terminal finds their names and places taken."""
+        listing, said = self.home.listing(), []
+        for instance in newcomers:
+            self.home.furnish(instance)
+            listing = listing.having(instance)
+            where = authority(instance.address, instance.client_port)
+            said.append(f"{instance.name}: added at {where}; {listing.desired} nodes are wanted")
         group.write(self.home.group_file, listing)
-        await self._begin(instance.name)
-        where = authority(instance.address, instance.client_port)
-        return f"{instance.name}: added at {where}; {listing.desired} nodes are wanted"
+        for instance in newcomers:
+            await self._begin(instance.name)
+        return said
 
     async def _pause(self, keeper: Keeper, seconds: float | None) -> str:
         said = await keeper.pause()
