@@ -102,7 +102,7 @@ class Store(Protocol):
     async def create(self, key: str, data: bytes) -> bool:
         """Create the object with these bytes, atomically; False when the key was taken.
 
-        `Unavailable` leaves open whether it was created: read it back and compare the nonce.
+        After a lost reply, False and `Unavailable` both leave open who has created it: read it back and compare.
         """
 
     async def read(self, key: str) -> bytes | None:
@@ -120,7 +120,7 @@ class Store(Protocol):
 
         `key` is asked after the last part: a snapshot's name holds its revision, which its end tells. The object is
         seen whole or not at all: an error (of `parts` or `key`, too), a cancellation or a crash on the way leaves
-        nothing that has the key.
+        nothing that has the key. A lost reply is as with `create`.
         """
 
     def download(self, key: str) -> AsyncGenerator[bytes]:

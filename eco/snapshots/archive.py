@@ -14,6 +14,7 @@ Four habits keep it honest:
 from __future__ import annotations
 
 import asyncio
+import hashlib
 import logging
 import tempfile
 from contextlib import aclosing, asynccontextmanager, suppress
@@ -33,7 +34,7 @@ from eco.snapshots.writing import Writing
 from eco.together import together
 
 if TYPE_CHECKING:
-    from collections.abc import AsyncGenerator, Callable
+    from collections.abc import AsyncGenerator, Awaitable, Callable
 
     from eco.core.model import Id
     from eco.ports import Keys, Store
@@ -50,6 +51,19 @@ ORPHANED = timedelta(days=1)
 
 def _now() -> datetime:
     return datetime.now(UTC)
+
+
+async def _settled(creating: Awaitable[bool], is_there: Callable[[], Awaitable[bool]]) -> bool:
+    """Whether the object is ours. After a lost reply a store fails, or asks again and finds the key taken by its own
+    first request: only what lies there tells."""
+    try:
+        is_new = await creating
+    except Unavailable:
+        with suppress(Unavailable, Refused, Corrupt):
+            if await is_there():
+                return True
+        raise
+    return is_new or await is_there()
 
 
 class Archive:
@@ -181,10 +195,20 @@ class Archive:
             return self._at(snapshot.key)
 
         async with aclosing(stream), aclosing(writing.parts(stream)) as parts:
-            if not await self._store.upload(parts, key):
+            if not await _settled(self._store.upload(parts, key), lambda: self._holds(snapshot)):
                 raise Unavailable(f"{snapshot.key} was taken at the very same time; the next one has another name")
         await self._describe(snapshot)
         return snapshot
+
+    async def _holds(self, snapshot: Snapshot) -> bool:
+        """Whether what has its name is its very data. What has not passed to its end has no name."""
+        if not snapshot.key:
+            return False
+        digest = hashlib.sha256()
+        async with aclosing(self._store.download(self._at(snapshot.key))) as parts:
+            async for part in parts:
+                digest.update(part)
+        return digest.hexdigest() == snapshot.stored_sha256
 
     async def _sealing(self, about: bytes) -> tuple[Seal, Chunks] | tuple[None, None]:
         """What encrypts one snapshot, and what its manifest says of that."""
@@ -210,7 +234,11 @@ class Archive:
         """Write the manifest; from here on it is a snapshot. Who may not read it back knows it all the same, and takes
         the next one when that is due."""
         key, manifest = naming.manifest_key(snapshot.key), naming.manifest(snapshot)
-        if not await self._store.create(self._at(key), manifest) and await self._store.read(self._at(key)) != manifest:
+
+        async def is_there() -> bool:
+            return await self._store.read(self._at(key)) == manifest
+
+        if not await _settled(self._store.create(self._at(key), manifest), is_there):
             raise Unavailable(f"{key} came to be meanwhile, and is none of this snapshot")
         self._known[key] = naming.described(manifest, key, self._cluster)
         with suppress(Unavailable, Refused):  # it is a snapshot without, wherever lists are whole

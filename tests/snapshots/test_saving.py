@@ -216,8 +216,10 @@ async def test_of_two_who_take_the_same_name_one_is_told(taken: Taken) -> None:
     async def meanwhile() -> AsyncGenerator[bytes]:
         async for piece in pieces(taken.raw):
             yield piece
-        await other.save(taken.raw)
+        longer = taken.raw[:-32] + bytes(4096)
+        await other.save(longer + hashlib.sha256(longer).digest())
 
     with pytest.raises(Unavailable, match="taken at the very same time"):
         await save(vault.archive, meanwhile())
-    assert len((await vault.archive.look()).snapshots) == 1
+    (theirs,) = (await vault.archive.look()).snapshots
+    assert theirs.raw_size > len(taken.raw)
