@@ -179,6 +179,7 @@ class Records:
     _wrote: int | None = field(default=None, repr=False)
     """What I have last made of it as the leader's agent, while I am that."""
     _told: str = field(default="", repr=False)
+    _owes_greeting: bool = field(default=False, repr=False)
     _writing: asyncio.Task[None] | None = field(default=None, repr=False)
 
     def __post_init__(self) -> None:
@@ -199,8 +200,12 @@ class Records:
         if self._writing is not None:
             self._writing.cancel()
 
+    def told(self) -> tuple[str, ...]:
+        """What a person should know: a greeting that cannot be written blocks a birth, whose sentence knows no why."""
+        fails = self._owes_greeting and self._told
+        return (f"my nonce cannot be written into the registry: {self._told}",) if fails else ()
+
     async def _write(self, o: Observation, told: News) -> None:
-        """A greeting that cannot be written blocks a birth, and the birth's sentence says so."""
         try:
             async with asyncio.timeout(PROVIDER_DEADLINE):
                 await self._telling.tell(told, o.now)
@@ -226,7 +231,8 @@ class Records:
         stamp = o.disk.value.stamp
         unborn = o.disk.value.data is Data.ABSENT and not stamp.started
         bare = view_of(o).bare
-        if (unborn or bare) and stamp.incarnation not in o.registry.value.greetings:
+        self._owes_greeting = (unborn or bare) and stamp.incarnation not in o.registry.value.greetings
+        if self._owes_greeting:
             authority = self.world.authority if bare else 0  # newcomers await it then, and make no other
             await self.world.registry.greet(stamp.incarnation, stamp.nonce, authority=authority)
             self.wake()

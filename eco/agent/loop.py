@@ -311,9 +311,9 @@ class Loop:
         return f"failed: {result}"
 
     def told(self) -> tuple[str, ...]:
-        """What a person should know: what is to be done next fails again and again."""
+        """What a person should know: what is to be done next fails again and again, or a greeting does."""
         lasts = self._failures > 0 and self.world.now() - self._failing_since >= PERSISTENT
-        return (f"what is to be done next fails: {self._trouble}",) if lasts else ()
+        return (f"what is to be done next fails: {self._trouble}",) if lasts else self.records.told()
 
     async def _pause(self) -> None:
         """Wait for the next turn, or for something to happen."""

@@ -288,6 +288,20 @@ def test_a_read_only_disk_is_said_and_changes_nothing(single: Fleet) -> None:
         node.kill_both(stay_down=True)
 
 
+def test_a_store_that_takes_nothing_at_birth_is_an_alarm_until_it_does(single: Fleet) -> None:
+    node, obstacle = single["a"], single.store / ".tmp"
+    single.store.mkdir(exist_ok=True)
+    obstacle.touch()  # reads succeed, and no create does
+
+    single.start()
+
+    alarms = eventually(lambda: node.status().get("alarms"), 12, "an alarm", explain=node.said)
+    assert re.match(r"my nonce cannot be written into the registry: .*store", alarms[0])
+    obstacle.unlink()
+    single.healthy(within=20)
+    assert not [alarm for alarm in node.status()["alarms"] if "nonce" in alarm]
+
+
 @needs_mount
 def test_a_full_disk_at_birth_is_said_and_is_no_busy_loop(single: Fleet) -> None:
     node = single["a"]
