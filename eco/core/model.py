@@ -794,6 +794,12 @@ class Report(Struct, frozen=True):
     """Whom it has seen to keep this cluster's records in another store than its own, in which nothing is founded."""
     stored: str = ""
     """What it has seen of a cluster in its store, while it holds no data: no empty one is born beside it."""
+    ever_committed: int = 0
+    """The highest raft index of the newest generation that it has heard called committed in this outage."""
+    unheard: tuple[DataSet, ...] = ()
+    """What peers that are silent have told it that they hold, in this outage."""
+    last_learners: tuple[str, ...] = ()
+    """Who was a learner when it last saw a quorum serve."""
 
 
 # ---------------------------------------------------------------- the whole

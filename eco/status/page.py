@@ -242,7 +242,7 @@ def unknown(o: Observation) -> dict[str, str]:
 
 
 def _report(o: Observation, d: Decision, holding: Holding, *, volume: str, waiting: bool, serving: bool) -> Report:  # noqa: PLR0913 -- as compose
-    view = view_of(o)
+    view, told = view_of(o), d.memory.cautions
     disk = o.disk.value if isinstance(o.disk, Known) else None
     mine = o.mine.value.mine if isinstance(o.mine, Known) else None
     stamp: Stamp | None = disk.stamp if disk else None
@@ -299,8 +299,11 @@ def _report(o: Observation, d: Decision, holding: Holding, *, volume: str, waiti
         equipped=is_equipped(in_force(o)),
         adrift=view.adrift,
         listed=view.wanted,
-        elsewhere=d.memory.cautions.elsewhere,
-        stored="" if holding.is_something else d.memory.cautions.stored,
+        elsewhere=told.elsewhere,
+        stored="" if holding.is_something else told.stored,
+        ever_committed=told.committed[1] if told.committed[0] == view.newest else 0,
+        unheard=tuple(each for each in told.offered if each.holder not in view.reports),
+        last_learners=told.last_learners,
         suspects=o.upkeep.suspects,
         judges=o.upkeep.judges,
         quota=view.quota,

@@ -542,7 +542,7 @@ FOUND = (
     mutant(
         "found: a founder does not hear of another store",
         "eco/status/page.py",
-        "elsewhere=d.memory.cautions.elsewhere,",
+        "elsewhere=told.elsewhere,",
         "",
         f"{MISTAKES}who_has_seen_no_other_store_founds_nothing_beside_who_has",
     ),

@@ -46,11 +46,18 @@ if TYPE_CHECKING:
 
 async def recover(stage: Stage, name: str, *lost: str) -> None:
     """`eco recover --yes` on this machine: the order that the command line makes of what it sees."""
+    o, agent = await looked(stage, name), stage.machines[name].agent
+    assert agent is not None
+    await agent.world.registry.order(order_of(request(o, Wish(lost)), name, agent.world.wall()))
+
+
+async def looked(stage: Stage, name: str) -> Observation:
+    """What `eco recover` sees on this machine."""
     agent = stage.machines[name].agent
     assert agent is not None
     world, group = agent.world, await agent.world.provider.look()
     registry = await world.registry.look()
-    o = Observation(
+    return Observation(
         now=0.0,
         me="",
         cluster=world.cluster,
@@ -61,7 +68,6 @@ async def recover(stage: Stage, name: str, *lost: str) -> None:
         peers={i.name: await answer(world.peers.ask(i, urgent=False)) for i in group.instances},
         archive=Known(await world.archive.look()),
     )
-    await world.registry.order(order_of(request(o, Wish(lost)), name, world.wall()))
 
 
 async def answer(question: Awaitable[T]) -> Sight[T]:

@@ -7,6 +7,8 @@ from typing import TYPE_CHECKING
 import pytest
 
 from eco.agent.cautions import NONE
+from eco.cli.recover.prospect import prospect
+from eco.core.policy import Policy
 from eco.errors import Refused
 from eco.sim.stage import Stage, healthy
 from tests.sim.stories import (
@@ -29,7 +31,7 @@ from tests.sim.stories import (
 )
 from tests.sim.test_images_of_all_ages import forgotten_since
 from tests.sim.test_other_times import in_step, put_back
-from tests.sim.test_restored_stores import all_new_without_b, leaders, recover, restore
+from tests.sim.test_restored_stores import all_new_without_b, leaders, looked, recover, restore
 from tests.sim.test_reverts_and_more import off, on
 from tests.sim.test_set_back import OFTEN, power_cycled
 from tests.sim.test_who_had_come_how_far import serves
@@ -131,6 +133,9 @@ def test_a_plain_order_awaits_who_has_told_young_images_of_more_and_what_is_lost
         await recover(stage, "a")
         await stage.for_seconds(200)
         assert generations(stage) == [1]
+        shown = prospect(await looked(stage, "a"), Policy())
+        assert shown.obstacle.startswith("awaiting c")
+        assert "may be lost" in shown.loss
 
         stage.judge.obeying = True
         await recover(stage, "a", "c")
@@ -163,6 +168,8 @@ def test_images_await_a_learner_that_has_told_of_more_and_falls_silent(*, return
         isolate(stage, "d")
         await stage.for_seconds(600)
         assert not serves(stage)
+        shown = prospect(await looked(stage, "a"), Policy())
+        assert shown.obstacle.startswith("awaiting d, which has told of more")
 
         if returns:
             stage.network.heal()

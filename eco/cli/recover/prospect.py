@@ -3,7 +3,7 @@
 Logs count only once their nodes have frozen them, which they do not before there is a case for it. So
 the core is asked about the same look *as if every survivor that reports had frozen its data*: what is
 then still in the way is what no agent can remove by itself, and what it then calls the best data is
-what a recovery would begin from.
+what a recovery would begin from. What silent nodes have told before, the agents remember and report.
 """
 
 from __future__ import annotations
@@ -14,7 +14,7 @@ from msgspec import Struct
 from msgspec.structs import replace
 
 from eco.core import claims, reseeding, seeding, survivors
-from eco.core.decision import Memory, Situation
+from eco.core.decision import Cautions, Memory, Situation
 from eco.core.model import ArchiveView, DataSet, Holding, Report, Snapshot
 from eco.core.seeding import listed
 from eco.core.sight import Known, Sight, Unknown
@@ -114,12 +114,23 @@ def _obstacle(view: View, source: DataSet | Snapshot | None, policy: Policy) -> 
     """What keeps the next generation from being founded: from what is left; or born, where nothing ever was, or is."""
     if view.charter is None or (source is None and view.may_begin_empty and not survivors.ruins(view)):
         return survivors.unusable(view, survivors.ordered(view)) or seeding.obstacle_to_birth(view, PATIENT, policy)
-    obstacle = claims.obstacle_to_claim(view, PATIENT, policy)
+    obstacle = claims.obstacle_to_claim(view, _remembered(view), policy)
     if obstacle or source is None:
         return obstacle or survivors.no_source(view)
     if isinstance(source, DataSet) and view.presence(source.holder) is None:
         return f"{source.holder} holds the best data; {claims.UNLISTED}"
     return ""
+
+
+def _remembered(view: View) -> Memory:
+    """Of somebody patient who has heard all that any agent has: silence takes nothing back (decision 49)."""
+    reports = _ours(view)
+    told = Cautions(
+        committed=(view.newest, max((r.ever_committed for r in reports if r.newest == view.newest), default=0)),
+        offered=tuple(each for r in reports for each in r.unheard),
+        last_learners=tuple(sorted({name for r in reports for name in r.last_learners})),
+    )
+    return replace(PATIENT, cautions=told)
 
 
 def forgotten(view: View) -> str:
@@ -264,10 +275,12 @@ def _loss(view: View, source: DataSet | Snapshot | None) -> str:
         return "everything that the cluster held would be lost: it would begin empty"
     if source is None or view.charter is None:
         return ""
-    if survivors.lossless(view):
+    if survivors.complete(view, _remembered(view)):
         acknowledged = f"nothing that generation {view.charter.number} has acknowledged"
         return f"{acknowledged} would be lost: the logs that are left include every quorum's"
     lost = sorted({v.name for voters in view.voter_sets for v in voters if not survivors.readable(view, v)})
+    if survivors.lossless(view) or not lost:
+        return "more was committed than the logs that are left hold: the writes behind their end may be lost"
     return f"writes that only {listed(lost)} held may be lost; the others are kept down to the last entry"
 
 
