@@ -876,4 +876,18 @@ FOUND = (
         "listed_ = ",
         "tests/sim/test_sources_that_blink.py::test_a_provider_that_fails_makes_no_plain_order_give_up_who_told_of_a_newer_generation",
     ),
+    mutant(
+        "found: images that hear too few both start",
+        "eco/core/forgetting.py",
+        " or early or apart]",
+        " or early]",
+        "tests/sim/test_sources_that_blink.py::test_images_that_cannot_hear_each_other_do_not_both_start",
+    ),
+    mutant(
+        "found: images pass over a learner that has more and not all",
+        "eco/core/forgetting.py",
+        "awaited or forgetful(view)",
+        "awaited",
+        "tests/sim/test_sources_that_blink.py::test_images_do_not_pass_over_a_learner_that_has_more_than_they_and_not_all",
+    ),
 )
