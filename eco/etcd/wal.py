@@ -52,7 +52,8 @@ _TOP = (0x00, 0x87, 0x86, 0x85, 0x84, 0x83, 0x82, 0x81)
 """The top byte of a length, by the length modulo 8."""
 _SECTOR = 512
 _CHUNK = 1 << 20
-_LONGEST_RECORD = 256 << 20
+_LONGEST_RECORD = (1 << 30) + (1 << 20)
+"""The most that `max-request-bytes` may be, and room for what etcd wraps a request in."""
 _LONGEST_RECORD_HEAD = 18
 _HEAD_OF_SEGMENT = 3
 _GLANCE = 16

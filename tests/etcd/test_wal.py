@@ -383,6 +383,18 @@ def test_a_log_cut_anywhere_never_reaches_further_than_before(end: int, tmp_path
     assert 20 <= log.last_index <= 30
 
 
+@pytest.mark.long
+def test_an_entry_of_hundreds_of_megabytes_is_no_damage(tmp_path: Path) -> None:
+    writer = Writer()
+    writer.entry(2, 1, bytes(257 << 20))
+    writer.entry(2, 2)
+    writer.state(2, 0xA, 2)
+
+    log = wal.read(writer.save(tmp_path))
+
+    assert (log.last_index, log.damage) == (2, "")
+
+
 def test_a_huge_sparse_file_is_read_in_bounded_memory(tmp_path: Path) -> None:
     path = three_segments(tmp_path)[-1]
     with path.open("r+b") as file:
