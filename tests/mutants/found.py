@@ -688,7 +688,7 @@ FOUND = (
         "found: a log without its tail proves that nothing is lost",
         (
             Edit("eco/core/survivors.py", " or report.shortened else", " else"),
-            Edit("eco/core/claims.py", "generation != view.newest or index <= reach", "True"),
+            Edit("eco/core/survivors.py", "generation != view.newest or index <= reach", "True"),
         ),
         (
             "tests/sim/test_traces_of_recoveries.py::test_a_log_whose_tail_is_dropped_does_not_prove_that_nothing_is_lost",
@@ -843,7 +843,7 @@ FOUND = (
     ),
     mutant(
         "found: young images prove that nothing is missing",
-        "eco/core/claims.py",
+        "eco/core/survivors.py",
         "generation != view.newest or index <= reach",
         "True",
         "tests/sim/test_sources_that_blink.py::test_a_plain_order_awaits_who_has_told_young_images_of_more_and_what_is_lost_with_it_is_said",

@@ -414,8 +414,8 @@ TRACES = (
     ),
     mutant(
         "restored: another cluster's number is forgotten while the registry is away",
-        MEMORY,
-        "rival=_rival(view, memory)",
+        "eco/core/cautions.py",
+        "rival=_rival(view, told)",
         'rival=""',
         f"{RESTORED}data_whose_number_another_cluster_holds_is_not_started_when_the_store_is_away",
     ),
@@ -563,7 +563,7 @@ TRACES = (
     mutant(
         "set back: nobody recovers from who has more and cannot lead",
         SURVIVORS,
-        "_displaced(view, also) or _forgetful(view, also)",
+        "_displaced(view, also) or forgetful(view, also)",
         "_displaced(view, also)",
         f"{IMAGES}the_third_one_is_a_learner",
     ),

@@ -27,11 +27,11 @@ BLOW = 330.0
 """When the cluster is struck: there are images by then that are old enough to be told from disks that were off."""
 GLIMPSE = 2.0
 """Seconds in which everybody hears everything, once."""
-BEFORE = ("grow", "shrink", "replace", "wipe", "one_way", "split", "store_down", "power", "outage")
+BEFORE = ("learn", "learn", "shrink", "replace", "wipe", "lag", "lag", "split", "store_down", "power", "outage")
 BLINKS = (
     *("store_down", "cut_store", "store_empty", "shaky_store", "provider_down", "provider_empty", "provider_late"),
     *("unlist", "split", "one_way", "etcd_alone", "power", "power_of_all", "power_at", "kill_agent", "no_agent"),
-    *("stall", "late"),
+    *("stall", "late", "late", "lag", "wipe", "replace"),
 )
 BLOWS = ("nothing", "nothing", "power", "wipe", "replace", "spoil", "unlink", "image", "image")
 
@@ -65,6 +65,28 @@ def store_empty(play: Plays, machine: Machine, dice: random.Random, lasts: float
     play.later(lasts, mount)
 
 
+def lag(play: Plays, machine: Machine, dice: random.Random, lasts: float) -> None:
+    """One machine is cut off from all others."""
+    del dice
+    cut = {pair for other in play.stage.machines for pair in ((machine.name, other), (other, machine.name))}
+    cut.discard((machine.name, machine.name))
+    play.stage.network.cut |= cut
+    play.later(lasts, lambda: play.rejoin(cut))
+
+
+def learn(play: Plays, machine: Machine, dice: random.Random, lasts: float) -> None:
+    """A machine more joins, and stays a learner, as the store fails then."""
+    before, end = set(play.stage.machines), play.stage.loop.time() + lasts
+    faults.grow(play, machine, dice, lasts)
+
+    def ambush(label: str) -> None:
+        if label == "child.start" and play.stage.loop.time() < end:
+            play.stage.store.down = "503"
+
+    for name in set(play.stage.machines) - before:
+        play.stage.machines[name].ambush = ambush
+
+
 def late(play: Plays, machine: Machine, dice: random.Random, lasts: float) -> None:
     """A volume is mounted late, unless it is being so."""
     if machine.volume.id == machine.own_volume:
@@ -76,7 +98,7 @@ class Blinks(Plays):
 
     def __init__(self, stage: Stage, plan: Plan) -> None:
         super().__init__(stage, plan)
-        self.deeds = {"outage": outage, "store_empty": store_empty, "late": late}
+        self.deeds = {deed.__name__: deed for deed in (outage, store_empty, lag, learn, late)}
 
     async def story(self) -> None:
         """From the birth until all is well again."""
@@ -108,7 +130,7 @@ def drawn(seed: int) -> Plan:
     def fault(at: float, kinds: tuple[str, ...] | list[str], lasts: tuple[float, ...]) -> Fault:
         return Fault(at, dice.choice(kinds), dice.randrange(1 << 30), dice.choice(lasts))
 
-    ahead = sorted(dice.choice((0.5, 2.0, 8.0, 30.0, 150.0)) for _ in range(dice.randrange(4)))
+    ahead = sorted(dice.choice((0.5, 2.0, 8.0, 30.0, 150.0)) for _ in range(dice.randrange(1, 4)))
     struck = [fault(BLOW - seconds, BEFORE, (seconds,)) for seconds in reversed(ahead)]
     struck.append(fault(BLOW, ("outage",), (0.0,)))
     at, kinds = BLOW + GLIMPSE + dice.uniform(0, 4), dice.sample(BLINKS, 5)
