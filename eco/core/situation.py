@@ -193,7 +193,8 @@ def dormant(view: View, memory: Memory, policy: Policy) -> str:
         return ""
     if unusable(view, policy) or (not disk.stamped and view.registry is None):
         return ""
-    if disk.stamped and recovery.due(view, memory, policy) and outvoted(view, memory, policy):
+    futile = process.failures >= policy.give_up_starts
+    if disk.stamped and recovery.due(view, memory, policy) and (futile or outvoted(view, memory, policy)):
         return ""
     return "my data is of the newest known generation, and etcd does not run"
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 import shutil
 import subprocess
 import sys
@@ -11,6 +12,8 @@ from typing import TYPE_CHECKING, Any
 import pytest
 
 from eco.core.claims import RELAPSES
+from eco.core.model import DATABASE, MEMBER
+from tests.e2e.gateway import NoAnswerError
 from tests.e2e.patience import eventually, throughout
 from tests.e2e.recovery import QUICK, check_loss, damage, destroy, others, power_off, recovered, revive, snapshots
 
@@ -182,3 +185,24 @@ def test_no_reboot_but_a_persons_word_begins_an_empty_cluster_in_a_store_that_lo
     throughout(lambda: not any(fleet.store.rglob("charters/*")), 5, "nothing is founded")
     assert recover(fleet["b"], "--accept-data-loss", "--yes").returncode == 0
     fleet.healthy(within=WAITS)
+
+
+def test_an_order_leads_past_an_entry_that_every_etcd_dies_of(new_fleet: Callable[..., Fleet]) -> None:
+    """etcd commits the name of a role before it finds that its database takes no key so long."""
+    fleet = new_fleet(extra=QUICK)
+    fleet.start()
+    fleet.healthy(WAITS)
+    fleet.expect_panics("panic|fatal|goroutine")
+    node = fleet.leader()
+    node.etcd.put("before", "x")
+    eventually(lambda: b"before" in (node.data / MEMBER / DATABASE).read_bytes(), 10, "it is in the database")
+    with pytest.raises(NoAnswerError):
+        node.etcd.call("auth/role/add", {"name": "r" * 40_000})
+    eventually(lambda: re.search(r"next try in \d\d s", node.because), 60, "long pauses between starts")
+
+    ordered = recover(node, "--yes")
+
+    assert ordered.returncode == 0, ordered.stderr
+    fleet.healthy(60)
+    assert node.etcd.get("before") is not None
+    assert len(fleet.founded()) == 2

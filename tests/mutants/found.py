@@ -890,4 +890,11 @@ FOUND = (
         "awaited",
         "tests/sim/test_sources_that_blink.py::test_images_do_not_pass_over_a_learner_that_has_more_than_they_and_not_all",
     ),
+    mutant(
+        "found: an order waits for a look at which a dying etcd runs",
+        "eco/core/situation.py",
+        "futile or outvoted(",
+        "outvoted(",
+        "tests/sim/test_traces_of_recoveries.py::test_an_order_is_heard_while_etcd_dies_at_every_start",
+    ),
 )

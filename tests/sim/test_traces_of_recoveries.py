@@ -683,3 +683,25 @@ def test_a_log_whose_tail_is_dropped_does_not_prove_that_nothing_is_lost() -> No
         await stage.until(founded(2), WELL, "founded")
 
     told("abc", story)
+
+
+def test_an_order_is_heard_while_etcd_dies_at_every_start() -> None:
+    def doom(stage: Stage, machine: Machine) -> None:
+        def ambush(label: str) -> None:
+            if label == "child.start" and not founded(2)(stage):
+                stage.later(0.0, machine.kill_etcd)
+
+        machine.ambush = ambush
+        machine.kill_etcd()
+
+    async def story(stage: Stage) -> None:
+        for machine in stage.machines.values():
+            doom(stage, machine)
+        await stage.for_seconds(LONG)
+
+        await order(stage, 2)
+
+        await stage.until(founded(2), 20, "founded before the next start is due")
+        await stage.until(healthy("abc"), WELL, "well")
+
+    told("abc", story)
