@@ -277,8 +277,6 @@ class Restoring:
     async def _extracted(self, job: Job, member: Path, place: Path) -> extract.Extracted:
         """What a data set amounts to. Where its database is garbage, too old, or on a sector that cannot be read, its
         log goes on from a snapshot."""
-        from eco.etcd.extract import How  # noqa: PLC0415 - as the tools
-
         try:
             own = await self._sound(job, member, place)
         except (Corrupt, Unavailable) as fault:
@@ -286,7 +284,7 @@ class Restoring:
             if broken and (spared := await self._spared(job, member, place)):
                 return spared
             raise
-        if own.how is not How.RAW or own.kept_index >= own.last_index:
+        if own.kept_index >= own.last_index:
             return own
         return await self._spared(job, member, place) or own
 

@@ -8,8 +8,8 @@ applies it (`eco.etcd.replay`). The original is only ever read.
 
     applied     the database holds the whole log already: it is the result as it lies there
     whole       the whole log is applied
-    committed   etcd dies of the log's tail: what it knew to be committed is applied
-    raw         etcd dies of that, too, or no log can be read: the database as it lies there
+    part        etcd dies of an entry: what it has applied before is kept, for clients may have been told so
+    raw         etcd applies none, or no log can be read: the database as it lies there
 
 A later line drops more, so it is only taken when etcd itself ends over the data of the one before, is
 of the right version for it and is seen to run on other data. A full disk, a slow machine, a program
@@ -26,6 +26,7 @@ from __future__ import annotations
 import logging
 import re
 import shutil
+from contextlib import suppress
 from enum import Enum
 from typing import TYPE_CHECKING, assert_never
 
@@ -65,7 +66,7 @@ class How(Enum):
 
     APPLIED = "applied"
     WHOLE = "whole"
-    COMMITTED = "committed"
+    PART = "part"
     RAW = "raw"
 
 
@@ -162,14 +163,29 @@ class _Work(Struct, frozen=True):
         if held >= log.last_index or end is None:
             return _told(base, How.RAW if log.damage else How.APPLIED, log, held)
         faults: dict[str, None] = {}
-        for how, index, start in _ways(log, held, since):
-            try:
-                return _told(await self.applied(log, end, index, start), how, log, index, faults)
-            except Corrupt as fault:
-                faults[str(fault)] = None
-                await _control(fault, self.database, self.member, self.into, self.binaries)
+        index, reached = log.last_index, held
+        while index > held:
+            # Should etcd's newest snapshot be broken, it takes an older one, if the log goes back to that; else one is
+            # made of the database.
+            for start in dict.fromkeys((since, 0, held)):
+                try:
+                    db = await self.applied(log, end, index, start)
+                except Corrupt as fault:
+                    faults[str(fault)] = None
+                    await _control(fault, self.database, self.member, self.into, self.binaries)
+                    reached = max(reached, await in_thread("reading the database", self._reached))
+                else:
+                    return _told(db, How.WHOLE if index == log.last_index else How.PART, log, index, faults)
+            index = max(min(reached, index - 1), log.commit if log.commit < index else 0)
         await in_thread("clearing", self.durable.clear, "extract.raw", self.into)
         return _told(base, How.RAW, log, held, faults)
+
+    def _reached(self) -> int:
+        """The last entry that etcd had applied to the copy when it died; 0 where the copy does not tell."""
+        database = self.into / "copy" / MEMBER / DATABASE
+        with explained(database), suppress(Corrupt, FileNotFoundError):
+            return bolt.read(database).consistent_index
+        return 0
 
     def _supersedes(self) -> bool:
         """Whether a leader has sent the database in place of the log's tail, which etcd has not yet written down."""
@@ -348,18 +364,6 @@ def _written_by(database: Database, log: Path) -> int | None:
     return int(decided[-1]) if decided else None
 
 
-def _ways(log: wal.Log, held: int, since: int) -> Iterator[tuple[How, int, int]]:
-    """The ways to apply more than a database holds, the best first: how, up to which entry, with the log since which.
-
-    Should etcd's newest snapshot be broken, it takes an older one, if the log goes back to that; else one is made
-    of the database.
-    """
-    known = min(log.commit, log.last_index)
-    for how, index in ((How.WHOLE, log.last_index), (How.COMMITTED, known)):
-        if index > held and (how is How.WHOLE or known < log.last_index):
-            yield from ((how, index, start) for start in dict.fromkeys((since, 0, held)))
-
-
 def _told(db: Path, how: How, log: wal.Log, kept: int, faults: Iterable[str] = ()) -> Extracted:
     dropped = (kept + 1, None if log.damage else log.last_index) if log.damage or kept < log.last_index else None
     return Extracted(
@@ -379,8 +383,8 @@ def _sentence(how: How, log: wal.Log, kept: int) -> str:
             return f"the database held the log already, up to entry {kept}"
         case How.WHOLE:
             return f"the log was applied whole, up to entry {kept} of term {log.last_term}"
-        case How.COMMITTED:
-            return f"the log was applied up to entry {kept}, the last that was known to be committed"
+        case How.PART:
+            return f"the log was applied up to entry {kept}"
         case How.RAW:
             return f"the database was taken as it lay there, with the log up to entry {kept}"
         case _:

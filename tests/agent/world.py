@@ -580,7 +580,7 @@ class Tools:
         progress("copy", 0.5)
         await self._done()
         because = "entries are dropped" if self.dropped else "the log was applied whole"
-        how = extract.How.COMMITTED if self.dropped else extract.How.WHOLE
+        how = extract.How.PART if self.dropped else extract.How.WHOLE
         reached = log.last_term, log.last_index, log.last_index
         return extract.Extracted(into / "db", how, *reached, self.dropped, because)
 

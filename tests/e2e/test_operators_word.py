@@ -12,7 +12,6 @@ from typing import TYPE_CHECKING, Any
 import pytest
 
 from eco.core.claims import RELAPSES
-from eco.core.model import DATABASE, MEMBER
 from tests.e2e.gateway import NoAnswerError
 from tests.e2e.patience import eventually, throughout
 from tests.e2e.recovery import QUICK, check_loss, damage, destroy, others, power_off, recovered, revive, snapshots
@@ -195,7 +194,6 @@ def test_an_order_leads_past_an_entry_that_every_etcd_dies_of(new_fleet: Callabl
     fleet.expect_panics("panic|fatal|goroutine")
     node = fleet.leader()
     node.etcd.put("before", "x")
-    eventually(lambda: b"before" in (node.data / MEMBER / DATABASE).read_bytes(), 10, "it is in the database")
     with pytest.raises(NoAnswerError):
         node.etcd.call("auth/role/add", {"name": "r" * 40_000})
     eventually(lambda: re.search(r"next try in \d\d s", node.because), 60, "long pauses between starts")

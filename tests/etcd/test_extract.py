@@ -700,22 +700,25 @@ async def test_a_tail_that_etcd_dies_of_is_dropped_and_reported(each: Bench) -> 
 
     extracted = await each.extract(server.directory / "member")
 
-    assert extracted.how is (How.COMMITTED if held < log.commit else How.RAW)
-    assert extracted.kept_index == max(held, log.commit)
+    assert extracted.how is (How.PART if held < extracted.kept_index else How.RAW)
+    assert max(held, log.commit) <= extracted.kept_index < log.last_index
     assert extracted.dropped == (extracted.kept_index + 1, log.last_index)
     assert f"entries {extracted.kept_index + 1} to {log.last_index} are dropped" in extracted.because
     assert "etcd cannot apply the log" in extracted.because
 
 
-async def test_a_committed_part_that_etcd_dies_of_leaves_the_database(bench: Bench) -> None:
-    member = await killed(bench)
+async def test_what_was_acknowledged_before_a_committed_entry_that_etcd_dies_of_is_kept(each: Bench) -> None:
+    (server,) = servers = each.cluster(1, UNWRITTEN)
+    async with serving(servers, each.client):
+        await each.stored.put(server, *TAIL)
+        server.kill()
+    member = server.directory / "member"
     log = appended(member, DEADLY, committed=True)
-    held = bolt.read(member / "snap" / "db").consistent_index
 
-    extracted = await bench.extract(member)
+    extracted = await each.extract(member)
 
-    assert (extracted.how, extracted.kept_index) == (How.RAW, held)
-    assert extracted.dropped == (held + 1, log.last_index)
+    assert (extracted.how, extracted.dropped) == (How.PART, (log.last_index, log.last_index))
+    assert set(TAIL) <= set(await each.holds(extracted.db))
 
 
 def script(path: Path, text: str) -> Path:
@@ -838,7 +841,7 @@ def test_every_loss_is_told_in_words(tmp_path: Path) -> None:
     log = wal.Log(last_term=2, last_index=20, commit=12)
 
     whole = _told(tmp_path, How.WHOLE, log, 20)
-    committed = _told(tmp_path, How.COMMITTED, log, 12, ["etcd fails"])
+    committed = _told(tmp_path, How.PART, log, 12, ["etcd fails"])
     raw = _told(tmp_path, How.RAW, replace(log, damage="it is broken"), 25)
 
     assert (whole.dropped, committed.dropped, raw.dropped) == (None, (13, 20), (26, None))

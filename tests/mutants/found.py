@@ -652,7 +652,7 @@ FOUND = (
     mutant(
         "found: a log is dropped for an old database of its own",
         "eco/agent/restoring.py",
-        "if own.how is not How.RAW or own.kept_index >= own.last_index:",
+        "if own.kept_index >= own.last_index:",
         "if True:",
         "tests/agent/test_agent_restoring_for_real.py::test_a_log_whose_database_is_too_old_or_unreadable_goes_on_from_a_snapshot",
     ),
@@ -896,5 +896,12 @@ FOUND = (
         "futile or outvoted(",
         "outvoted(",
         "tests/sim/test_traces_of_recoveries.py::test_an_order_is_heard_while_etcd_dies_at_every_start",
+    ),
+    mutant(
+        "found: all that a database lacks is dropped with an entry that etcd dies of",
+        "eco/etcd/extract.py",
+        "min(reached, index - 1)",
+        "0",
+        "tests/etcd/test_extract.py::test_what_was_acknowledged_before_a_committed_entry_that_etcd_dies_of_is_kept",
     ),
 )
