@@ -708,17 +708,13 @@ async def test_a_tail_that_etcd_dies_of_is_dropped_and_reported(each: Bench) -> 
 
 
 async def test_what_was_acknowledged_before_a_committed_entry_that_etcd_dies_of_is_kept(each: Bench) -> None:
-    (server,) = servers = each.cluster(1, UNWRITTEN)
-    async with serving(servers, each.client):
-        await each.stored.put(server, *TAIL)
-        server.kill()
-    member = server.directory / "member"
+    member = await killed(each, 3, UNWRITTEN)
     log = appended(member, DEADLY, committed=True)
 
     extracted = await each.extract(member)
 
     assert (extracted.how, extracted.dropped) == (How.PART, (log.last_index, log.last_index))
-    assert set(TAIL) <= set(await each.holds(extracted.db))
+    assert {"key/0", "key/1", "key/2"} <= set(await each.holds(extracted.db))
 
 
 def script(path: Path, text: str) -> Path:
