@@ -139,6 +139,8 @@ class Memory(Struct, frozen=True):
     """A snapshot has to be taken now: it is my turn for another version of etcd, or a quorum's data was deleted."""
     adrift_since: float | None = None
     """Since when the data of my etcd has been deleted."""
+    joined: tuple[Id, float] | None = None
+    """The member as which I was last let in, and when."""
     apart_since: float | None = None
     """Since when peers have belonged to another registry than I."""
     slow_since: float | None = None

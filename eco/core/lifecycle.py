@@ -110,7 +110,7 @@ def _rejoin(view: View, memory: Memory, policy: Policy, because: str) -> Step:
     if view.theirs is None or not view.theirs.readable:
         awaited = _hidden(view) or "awaiting a cluster that serves, to join it"
         return reseeding.tidy(view) or Hold(f"{because}; {awaited}")
-    step = reseeding.tidy(view) or _renewed(view, policy) or membership.rejoin(view)
+    step = reseeding.tidy(view) or _renewed(view, policy) or membership.rejoin(view, memory)
     return Hold(f"{because}; {step.because}") if isinstance(step, Hold) and view.spoiled else step
 
 
@@ -201,7 +201,7 @@ def _away(report: Report) -> bool:
 
 def _restart(view: View, memory: Memory, policy: Policy, because: str) -> Step:
     if view.removed:
-        return membership.rejoin(view)
+        return membership.rejoin(view, memory)
     if heir := upkeep.hand_over(view, memory, policy):
         return heir
     since, process = memory.idle_since, view.o.process

@@ -49,6 +49,9 @@ if TYPE_CHECKING:
     from eco.core.decision import Memory
     from eco.core.policy import Policy
 
+REJOIN = 5.0
+"""Seconds between two joins of one node. The leader's agent may know before it that it is to leave."""
+
 
 class Change(Struct, frozen=True):
     """A change of voters, and the voters it brings about."""
@@ -259,7 +262,7 @@ def _stays(view: View, member: Member) -> bool:
 # ---------------------------------------------------------------- oneself
 
 
-def rejoin(view: View) -> Step:
+def rejoin(view: View, memory: Memory) -> Step:
     """The way of a node without usable data into the cluster that serves: my earlier voter entry
     is removed by the leader's agent (my emptiness is the proof), I am added as a learner, old
     data is set aside only then, and etcd starts empty."""
@@ -275,6 +278,8 @@ def rejoin(view: View) -> Step:
     join = disk.stamp.join
     if join is not None and join.generation == charter.number and join.member_id in {m.id for m in view.learners}:
         return _begin(view, join, disk)
+    if memory.joined is not None and (left := memory.joined[1] + REJOIN - view.o.now) > 0:
+        return Hold(f"I have just been let in, as {memory.joined[0]}, which came to nothing: next try in {left:.0f} s")
     return _ask_to_join(view, me)
 
 

@@ -68,6 +68,7 @@ def remember(view: View, memory: Memory, policy: Policy) -> Memory:
         adrift_since=_since(memory.adrift_since, view.o.now, so=view.adrift),
         apart_since=_since(memory.apart_since, view.o.now, so=view.elsewhere != ()),
         aloof=_aloof(view, memory),
+        joined=_joined(view, memory),
         setup=setup,
         setup_since=memory.setup_since if setup == memory.setup else view.o.now,
         lack=forgetting.lack(view, memory),
@@ -129,6 +130,13 @@ def _aloof(view: View, memory: Memory) -> tuple[str, float] | None:
     if memory.aloof is not None and memory.aloof[0] == name:
         return memory.aloof
     return (name, view.o.now) if name else None
+
+
+def _joined(view: View, memory: Memory) -> tuple[Id, float] | None:
+    join = view.disk.stamp.join if view.disk is not None else None
+    if join is None or (memory.joined is not None and memory.joined[0] == join.member_id):
+        return memory.joined
+    return join.member_id, view.o.now
 
 
 def _silent(view: View, memory: Memory) -> dict[Id, float]:

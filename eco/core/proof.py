@@ -22,7 +22,7 @@ from eco.core.model import (
     Voter,
 )
 from eco.core.quorum import majority
-from eco.core.seeding import excused, present
+from eco.core.seeding import departing, excused, present
 from eco.core.sight import Known
 from eco.core.steps import Forfeit
 from eco.core.survivors import (
@@ -56,11 +56,11 @@ def emptiness(view: View, founders: tuple[Voter, ...]) -> str:
         return "I3: the registry belongs to another owner"
     if any(r.holding is Holding.RUNNING or r.serving for r in view.reports.values()):
         return "I4: a peer's etcd runs"
-    without = excused(view)
+    without = {name for name in excused(view) if view.presence(name) is not Presence.LEAVING}
     listed = {i.name for i in group.instances if i.presence is Presence.PRESENT} - without
     ready = {0, view.next_number}  # of two that are made ready for one number, the create lets one be founded
     peers = [report for name, report in view.reports.items() if name in listed]
-    if any(report.holding is not Holding.EMPTY or report.side not in ready for report in peers):
+    if any(report.holding is not Holding.EMPTY or report.side not in ready for report in peers) or departing(view):
         return "I4: a peer holds data, or may"
     if any(not isinstance(p, Known) or p.value for name, p in view.o.probes.items() if name in listed):
         return "I4: something answers, or may answer, on an etcd port"

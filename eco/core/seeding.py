@@ -1,9 +1,10 @@
 """Birth: founding the first generation, and only when nothing can have lived before (docs/design.md 8.1).
 
 Every desired instance must be present and report `empty` on the volume that is expected of it;
-nothing may answer on any of their etcd ports; the registry must be readable, without a charter
-and without a snapshot; and every founder's nonce must be readable *through the registry*, which
-shows that all of them see the same one. Whatever is missing is named, and waited for.
+nothing may answer on any of their etcd ports; who is on its way out must be empty, too, or gone;
+the registry must be readable, without a charter and without a snapshot; and every founder's nonce
+must be readable *through the registry*, which shows that all of them see the same one. Whatever
+is missing is named, and waited for.
 """
 
 from __future__ import annotations
@@ -46,7 +47,7 @@ def obstacle_to_birth(view: View, memory: Memory, policy: Policy) -> str:
         return "birth needs the provider's list and the registry"
     if view.foreign:
         return f"the registry belongs to {registry.owner}, this is {group.identity}"
-    missing = group.desired - len(present(view)) - len(excused(view) - {i.name for i in present(view)})
+    missing = group.desired - len(present(view)) - sum(view.presence(n) is not Presence.LEAVING for n in excused(view))
     if missing > 0:
         return (
             f"awaiting {missing} more of the {group.desired} desired instances; only {names(present(view))} are listed"
@@ -54,6 +55,7 @@ def obstacle_to_birth(view: View, memory: Memory, policy: Policy) -> str:
     return (
         _earlier_life(view, memory, policy)
         or next(filter(None, (_obstacle(view, instance) for instance in present(view))), "")
+        or _left_behind(view)
         or _unseen_greeting(view)
         or _seen_by_peers(view)
     )
@@ -64,6 +66,13 @@ def present(view: View) -> tuple[Instance, ...]:
     instances, without = view.group.instances if view.group else (), excused(view)
     staying = (i for i in instances if i.presence is Presence.PRESENT and i.name not in without)
     return tuple(sorted(staying, key=lambda i: i.name))
+
+
+def departing(view: View) -> list[str]:
+    """Who is on its way out, and may hold the data of a cluster that the store does not show; sorted."""
+    cleared = excused(view) | {name for name, report in view.reports.items() if report.holding is Holding.EMPTY}
+    leaving = {name for name, said in view.listing.items() if said is Presence.LEAVING}
+    return sorted(leaving - cleared - {view.o.me}) if view.charter is None else []
 
 
 def excused(view: View) -> frozenset[str]:
@@ -137,6 +146,15 @@ def _seen_by_peers(view: View) -> str:
         return ""
     seen = (f"{name} has seen {r.stored} in the store" for name, r in sorted(view.reports.items()) if r.stored)
     return next((f"{said}, which has none now: mount it; {ANEW}" for said in seen), "")
+
+
+def _left_behind(view: View) -> str:
+    for name in departing(view):
+        if name in view.reports:
+            return f"awaiting {name}, which is leaving, and does not report an empty disk"
+        way_out = f"remove it with its disk, or say that it holds none: eco recover --birth-without {name}"
+        return f"awaiting {name}, which is leaving, and may hold data of this cluster: {way_out}"
+    return ""
 
 
 def _obstacle(view: View, instance: Instance) -> str:

@@ -11,11 +11,12 @@ from msgspec.structs import replace
 from eco.core.decision import Cautions, Memory, Situation
 from eco.core.drawing import BEGINNINGS, BY_OTHERS, LEADS, End, document
 from eco.core.lifecycle import TABLE
+from eco.core.membership import REJOIN
 from eco.core.model import ArchiveView, Group, Instance, Join, Observation, Origin, Running, Setup, Upkeep
 from eco.core.policy import Policy
 from eco.core.setback import unborn as unborn_since
 from eco.core.sight import Known
-from eco.core.steps import Found, Freeze, Hold, Release, Restart, SetAside, Start, Step, Stop, Swap
+from eco.core.steps import AddSelf, Found, Freeze, Hold, Release, Restart, SetAside, Start, Step, Stop, Swap
 from eco.core.tick import tick
 from eco.core.view import View
 from tests.core.aftermath import (
@@ -258,3 +259,14 @@ def test_whom_a_charter_has_adopted_has_lived_and_never_begins_as_a_founder() ->
     assert (unborn_since(View(o)), unborn_since(View(adopted))) == (False, True)
     assert tick(Memory(), o, POLICY).situation is Situation.CHARTERED
     assert tick(Memory(), adopted, POLICY).situation is Situation.BEREFT
+
+
+def test_a_learner_that_is_removed_at_once_does_not_ask_again_at_once() -> None:
+    o = observation(replace(joining, lies=Lies.WIPED, theirs=Theirs.NOT_LISTED))
+    assert isinstance(o.disk, Known)
+    stamp = replace(o.disk.value.stamp, join=Join(1, "t", "c1", "ja", ()))
+    let_in = tick(Memory(), replace(o, disk=Known(replace(o.disk.value, stamp=stamp))), POLICY)
+
+    soon, later = (tick(let_in.memory, replace(o, now=o.now + s), POLICY).step for s in (1.0, REJOIN))
+
+    assert (type(soon), type(later)) == (Hold, AddSelf)

@@ -904,4 +904,11 @@ FOUND = (
         "0",
         "tests/etcd/test_extract.py::test_what_was_acknowledged_before_a_committed_entry_that_etcd_dies_of_is_kept",
     ),
+    mutant(
+        "found: a birth passes over who is leaving",
+        "eco/core/seeding.py",
+        "- {view.o.me}) if view.charter is None else []",
+        "- {view.o.me}) if view.charter else []",
+        "tests/sim/test_sources_that_blink.py::test_a_birth_awaits_who_is_leaving_and_silent_while_the_store_looks_empty",
+    ),
 )

@@ -8,6 +8,7 @@ import pytest
 
 from eco.agent.cautions import NONE
 from eco.cli.recover.prospect import prospect
+from eco.core.model import Presence
 from eco.core.policy import Policy
 from eco.errors import Refused
 from eco.sim.stage import Stage, healthy
@@ -488,3 +489,43 @@ def test_images_do_not_pass_over_a_learner_that_has_more_than_they_and_not_all()
         assert stage.judge.charters[2].by == "d"
 
     told("abc", story, snapshots_every=100 * OFTEN)
+
+
+def test_a_birth_awaits_who_is_leaving_and_silent_while_the_store_looks_empty() -> None:
+    """The group has shrunk to one machine, which is wiped."""
+
+    async def story(stage: Stage) -> None:
+        await stage.for_seconds(30)
+        off(stage)
+        stage.machines["a"].volume.wipe()
+        stage.machines["b"].presence, stage.provider.desired = Presence.LEAVING, 1
+        mounted, stage.store.objects = stage.store.objects, {}
+
+        on(stage, "a")
+        await stage.for_seconds(LONG)
+
+        assert "eco recover --birth-without b" in stage.trace.of("a")[-1].what
+        stage.store.objects = mounted
+        on(stage, "b")
+        await stage.until(healthy("a"), WELL, "recovered")
+
+    told("ab", story)
+
+
+def test_a_birth_does_without_who_is_leaving_at_a_persons_word_and_still_awaits_the_desired() -> None:
+    stage = Stage(SEED, "abc")
+    stage.machines["c"].presence, stage.machines["b"].listed, stage.provider.desired = Presence.LEAVING, False, 2
+
+    async def story() -> None:
+        stage.machines["a"].start_agent()
+        await stage.for_seconds(5)
+
+        await recover(stage, "a", birth_without=("c",))
+        await stage.for_seconds(LONG)
+
+        assert not generations(stage)
+        stage.machines["b"].listed = True
+        stage.machines["b"].start_agent()
+        await stage.until(healthy("ab"), WELL, "born")
+
+    played(stage, story)

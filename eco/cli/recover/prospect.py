@@ -300,7 +300,8 @@ def _remedies(view: View, source: DataSet | Snapshot | None) -> tuple[str, ...]:
             "--yes: if you know that no newer generation lives anywhere: the charter is given back, and agents go on",
         )
     if view.charter is None:
-        silent = [i.name for i in seeding.present(view) if isinstance(view.o.peers.get(i.name), Unknown)]
+        awaited = [*(i.name for i in seeding.present(view)), *seeding.departing(view)]
+        silent = [name for name in awaited if isinstance(view.o.peers.get(name), Unknown)]
         return tuple(f"--birth-without {name}: if you know that it holds no data of this cluster" for name in silent)
     unknown = {v.name for voters in view.voter_sets for v in voters if view.evidence(v) is Evidence.UNKNOWN}
     told = [f"--lost {name}: if you know that its disk will never come back" for name in sorted(unknown)]
