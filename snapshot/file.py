@@ -223,7 +223,7 @@ def _read(path: Path) -> bytes | None:
 def _list(root: Path, prefix: str) -> tuple[str, ...]:
     paths = (
         os.path.relpath(Path(folder, name), root)
-        for folder, _, names in os.walk(root / prefix, onerror=_unless_gone)
+        for folder, _, names in os.walk(root / prefix, onerror=_unless_gone, followlinks=True)
         for name in names
     )
     return tuple(sorted(path for path in paths if is_key(path)))

@@ -67,6 +67,8 @@ STEADY = 2.0
 not see the same yet."""
 FIRST_PAUSE, LONGEST_PAUSE = 2.0, 300.0
 """Seconds between attempts that fail."""
+AGAIN = 2.0
+"""Seconds between two tries of the final snapshot."""
 TIRED = 3
 """Failures in a row after which another node takes over."""
 RESTED, TURNS = 3600.0, 10
@@ -353,15 +355,29 @@ class Backups:
 
     # ------------------------------------------------------------ the last one
 
-    async def final(self, o: Observation, member: Path) -> str:
+    async def final(self, o: Observation, member: Path, insist: float = 0.0) -> str:
         """Store all that my etcd has left behind, unless the newest snapshot holds it: its database, and then, if the
         log holds more, what that amounts to when each of its entries counts. Nobody is left to tell which do.
 
-        `o` is the last look before it was stopped. Gives the sentence of what came of it. Raises `Unavailable`,
-        `Refused`, `Corrupt`.
+        `o` is the last look before it was stopped. What is unavailable is tried again for `insist` seconds. Gives the
+        sentence of what came of it. Raises `Unavailable`, `Refused`, `Corrupt`.
         """
-        if self._abroad:
+        view, end = view_of(o), self.world.now() + insist
+        if self._abroad or (view.disk is not None and view.disk.stamp.cluster not in ("", o.cluster)):
             raise Refused("the store is another cluster's: give this node its own")
+        if view.unshared:
+            raise Refused("the store has nothing of this cluster: is it mounted?")
+        if view.covered:
+            raise Refused("the data directory holds other data than etcd has worked on")
+        while self.world.now() + AGAIN < end:
+            try:
+                return await self._final(o, member)
+            except Unavailable as fault:
+                log.warning("The final snapshot is tried again: %s", fault, extra={"event": "snapshot.failed"})
+                await asyncio.sleep(AGAIN)
+        return await self._final(o, member)
+
+    async def _final(self, o: Observation, member: Path) -> str:
         said = await self._left(o, member / DATABASE)
         try:
             whole = await self.world.restoring.whole()

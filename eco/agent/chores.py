@@ -304,7 +304,7 @@ class Records:
         started before the provider could name it.
         """
         view = view_of(o)
-        if view.disk is None or not view.disk.stamped:
+        if view.disk is None or not view.disk.stamped or view.covered:
             return
         then = view.disk.stamp
         if view.disk.data is Data.PRESENT:

@@ -179,7 +179,7 @@ class Agent:
         if self._loop.dismissed:
             await self._part()
         elif not self._loop.moved:
-            await self._take_final(self._final_patience)
+            await self._take_final(self._final_patience, insist=self._final_patience / 2)
         return TRY_AGAIN if self._loop.moved else OK
 
     async def _live(self) -> None:
@@ -229,13 +229,13 @@ class Agent:
         while not await self._take_final(UNHURRIED) and not self._stop_asked.is_set():
             await self._rest(PARTING)
 
-    async def _take_final(self, patience: float) -> bool:
+    async def _take_final(self, patience: float, insist: float = 0.0) -> bool:
         """The last one to stop stores what its etcd has left behind; not for longer than its patience, nor when it
         is told to stop again. False when that failed."""
         o, decision = self._last or (None, None)
         if o is None or decision is None or not isinstance(decision.step, Stop) or not decision.step.final:
             return True
-        work = asyncio.create_task(self._backups.final(o, self._data.path / MEMBER))
+        work = asyncio.create_task(self._backups.final(o, self._data.path / MEMBER, insist))
         hurry = asyncio.create_task(self._hurried.wait())
         await asyncio.wait((work, hurry), timeout=patience, return_when=asyncio.FIRST_COMPLETED)
         for task in (work, hurry):

@@ -1,4 +1,4 @@
-"""Data that was deleted under a running etcd: a wrong `rm -rf`, say, or a volume that was taken away.
+"""Data that was deleted under a running etcd: a wrong `rm -rf`, say, or a volume taken away or mounted over it.
 
 Such an etcd serves on from its open files, and holds everything until it ends: within half a minute when it misses its
 directories, which its agent therefore makes again, and else at the next segment of its log. So it is told at once. One
@@ -43,7 +43,8 @@ def alarms(view: View) -> tuple[str, ...]:
     if not view.adrift:
         return ()
     then = "its member is replaced" if len(view.voters) > 1 else "add a member, which gets all of it"
-    return (f"the data directory was deleted under my etcd, which holds its data in open files alone: {then}",)
+    how = "exchanged for another" if view.covered else "deleted"
+    return (f"the data directory was {how} under my etcd, which holds its data in open files alone: {then}",)
 
 
 def _adrift(view: View) -> list[Member]:

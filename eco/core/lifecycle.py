@@ -138,7 +138,7 @@ def _serve(view: View, memory: Memory, policy: Policy, because: str) -> Step:
 def _own(view: View) -> Step | None:
     """What a serving node does for itself: be registered, and be found at its address."""
     mine, registry, disk = view.mine, view.registry, view.disk
-    if mine is None or disk is None:
+    if mine is None or disk is None or view.covered:
         return None
     generation, lost = disk.stamp.generation or 1, disk.stamp.generation > 0
     if registry is not None and not view.founded_since(generation) and not (view.unshared or view.elsewhere):

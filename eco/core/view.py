@@ -381,6 +381,8 @@ class View:
         if self.registry is None or self.disk is None:
             return None
         cluster_id = self.disk.cluster_id or self.disk.stamp.cluster_id
+        if self.covered and self.mine is not None:
+            cluster_id = self.mine.mine.cluster_id
         for charter in reversed(self.registry.charters):
             if charter.verdict is Verdict.FOUNDS and charter.cluster_id == cluster_id:
                 return charter
@@ -900,7 +902,16 @@ class View:
     def adrift(self) -> bool:
         """My etcd serves, and the files that it works on are not in my data directory any more."""
         deleted = self.disk is not None and self.disk.data is Data.ABSENT
-        return self.serving and deleted and isinstance(self.o.process, Running)
+        return self.serving and (deleted or self.covered) and isinstance(self.o.process, Running)
+
+    @cached_property
+    def covered(self) -> bool:
+        """My data directory has another data set than my etcd works on: a volume was mounted over that. What etcd says
+        is not true of this one, and must not get into its stamp."""
+        if self.mine is None or not isinstance(self.o.disk, Known):
+            return False
+        stamp, status = self.o.disk.value.stamp, self.mine.mine
+        return stamp.member_id not in ("", status.member_id) or stamp.cluster_id not in ("", status.cluster_id)
 
     @cached_property
     def leads(self) -> bool:
@@ -1082,7 +1093,7 @@ class View:
             medium = self.medium_of(name, known.medium)
             known = replace(known, medium=medium, account=self.group.identity, attached=attached)
         report = self.reports.get(name)
-        if report is not None and report.member_id == member.id and report.incarnation:
+        if report is not None and report.member_id == member.id and report.incarnation and not report.adrift:
             return replace(known, incarnation=report.incarnation, volume=report.volume or known.volume)
         stamp = self.disk.stamp if self.disk else None
         if stamp is not None and stamp.member_id == member.id:

@@ -17,6 +17,7 @@ from msgspec.structs import replace
 from eco.core.model import DATABASE, MEMBER, DataSet, Stamp
 from eco.errors import Corrupt, Unavailable
 from eco.etcd import bolt, wal
+from eco.etcd.durable import exists, is_dir
 from eco.formats import dump, parse
 
 if TYPE_CHECKING:
@@ -45,7 +46,7 @@ class Aside(Struct, frozen=True):
 def look(old: Path, holder: str, known: Mapping[str, Aside], durable: Durable) -> dict[str, Aside]:
     """The data sets in `old`, by name, of which some are `known`. `holder` is whose directory it is."""
     try:
-        names = sorted(path.name for path in old.iterdir() if _is_log(path / "member" / "wal"))
+        names = sorted(path.name for path in old.iterdir() if _holds(path / MEMBER))
     except FileNotFoundError:
         return {}
     except OSError as fault:
@@ -70,23 +71,26 @@ def reaching(log: wal.Log, read: bolt.Database) -> wal.Log:
     return replace(log, last_term=last_term, last_index=last_index)
 
 
-def _is_log(directory: Path) -> bool:
+def _holds(member: Path) -> bool:
+    """Whether there is a log, or a database that has lost its."""
     try:
-        return bool(wal.segments(directory))
-    except (FileNotFoundError, NotADirectoryError):
-        return False
+        return bool(_segments(member)) or exists(member / DATABASE)
     except OSError:
         return True  # there is one, and what is wrong with it is told
+
+
+def _segments(member: Path) -> tuple[Path, ...]:
+    return wal.segments(member / "wal") if is_dir(member / "wal") else ()
 
 
 def _read(path: Path, holder: str, durable: Durable) -> Aside:
     stamp = path / "stamp.json"
     try:
-        read_of = tuple(map(version, (*wal.segments(path / "member" / "wal"), *([stamp] if stamp.exists() else []))))
+        read_of = tuple(map(version, (*_segments(path / MEMBER), *([stamp] if exists(stamp) else []))))
         remembered = _remembered(path / _REACH)
         if remembered is not None and remembered.read_of == read_of and remembered.data.place == path.name:
             return replace(remembered, data=replace(remembered.data, holder=holder))
-        aside = replace(_judged(path, holder, stamp.read_bytes() if stamp.exists() else b""), read_of=read_of)
+        aside = replace(_judged(path, holder, stamp.read_bytes() if exists(stamp) else b""), read_of=read_of)
     except OSError as fault:
         return Aside(DataSet(holder, path.name, 0, "", 0, 0, f"it cannot be read: {fault.strerror}"))
     with suppress(Unavailable):  # on a full or read-only disk it is read again by the next agent
@@ -95,7 +99,7 @@ def _read(path: Path, holder: str, durable: Durable) -> Aside:
 
 
 def _remembered(file: Path) -> Aside | None:
-    if not file.exists() or file.stat().st_size > _LONGEST:
+    if not exists(file) or file.stat().st_size > _LONGEST:
         return None
     try:
         return parse(Aside, file.read_bytes(), str(file))

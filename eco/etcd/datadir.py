@@ -39,7 +39,7 @@ from msgspec.structs import replace
 from eco.core.model import MEMBER, Data, Disk, Restored, Stamp
 from eco.errors import Bug, Corrupt, Unavailable
 from eco.etcd import asides, wal
-from eco.etcd.durable import Durable, explained
+from eco.etcd.durable import Durable, exists, explained, is_dir
 from eco.etcd.holdings import Holdings
 from eco.etcd.ids import founder_id
 from eco.etcd.volume import identity
@@ -118,19 +118,19 @@ class EtcdDirectory:
         if self._lock is not None:
             os.close(self._lock)
         self._holdings.forget()
-        self._lock, self._drawn, self._asides = None, None, {}
+        self._lock, self._drawn, self._asides, self._device = None, None, {}, (-1, "")
 
     @property
     def token(self) -> str:
         """What a caller has to know to be obeyed; "" before the first `open`."""
         with explained(self._token_file):
-            return self._token_file.read_text(errors="replace").strip() if self._token_file.exists() else ""
+            return self._token_file.read_text(errors="replace").strip() if exists(self._token_file) else ""
 
     @property
     def paused(self) -> bool:
         """Whether somebody asked this agent to keep its hands off."""
         with explained(self._pause_file):
-            return self._pause_file.exists()
+            return exists(self._pause_file)
 
     def set_paused(self, *, paused: bool) -> None:
         """Remember it across restarts."""
@@ -176,7 +176,9 @@ class EtcdDirectory:
 
     def stamp(self, label: str, stamp: Stamp) -> None:
         """Replace the stamp durably."""
+        self._check_same()
         self._durable.replace(label, self._stamp_file, dump(stamp))
+        self._drawn = None  # were the stamp deleted, the same incarnation would come back as one that never started
 
     def prepare(self, label: str) -> None:
         """As `DataDirectory.prepare`."""
@@ -271,16 +273,17 @@ class EtcdDirectory:
         return wal.read(self._member / "wal", whole=False).cluster_id == cluster_id
 
     def _move_aside(self, label: str, why: str) -> None:
+        self._check_same()
         with explained(self._member):
-            there = self._member.exists()
-            empty = self._member.is_dir() and not self._member.is_symlink() and not any(self._member.iterdir())
+            there = exists(self._member)
+            empty = is_dir(self._member) and not self._member.is_symlink() and not any(self._member.iterdir())
         if empty:
             self._durable.remove_tree(f"{label}.empty", self._member)
         elif there:
             aside = self._free(why)
             self._durable.make(f"{label}.old", self._old)
             self._durable.make(label, aside)
-            if self._stamp_file.exists():
+            if exists(self._stamp_file):
                 with explained(self._stamp_file):
                     raw = self._stamp_file.read_bytes()
                 self._durable.replace(f"{label}.copy", aside / "stamp.json", raw)
@@ -292,11 +295,11 @@ class EtcdDirectory:
         """Remove the side directories but that of `then`. This is all that is ever removed with what is in it."""
         kept = str(then.side.number) if then and then.side else ""
         with explained(self._next):
-            there = sorted(self._next.iterdir()) if self._next.is_dir() and not self._next.is_symlink() else []
+            there = sorted(self._next.iterdir()) if is_dir(self._next) and not self._next.is_symlink() else []
         for path in there:
             if path.name == kept:
                 continue
-            if path.is_symlink() or not path.is_dir():
+            if path.is_symlink() or not is_dir(path):
                 self._durable.remove(label, path)
                 continue
             # First what says that it is whole: cut short, the rest is not taken for it.
@@ -326,14 +329,22 @@ class EtcdDirectory:
 
         That is so when it was wiped under us, or when its volume is mounted late.
         """
-        if self._lock is not None:
-            with explained(self._eco):
-                here = (self._eco / "agent.lock").stat() if (self._eco / "agent.lock").exists() else None
-            if here is not None and os.path.samestat(here, os.fstat(self._lock)):
-                return
+        if self._is_another():
             _logger.warning("%s is not the directory it was: it is read anew", self.path, extra={"event": "data.anew"})
             self.close()
         self.open()
+
+    def _is_another(self) -> bool:
+        if self._lock is None:
+            return False
+        path = self._eco / "agent.lock"
+        with explained(self._eco):
+            return not (exists(path) and os.path.samestat(path.stat(), os.fstat(self._lock)))
+
+    def _check_same(self) -> None:
+        """What was decided about one directory is not done to a volume that has been mounted over it since."""
+        if self._is_another():
+            raise Unavailable(f"{self.path} is not the directory that was looked at: nothing is changed in it")
 
     # ------------------------------------------------------------ reading it
 
@@ -386,7 +397,7 @@ class EtcdDirectory:
             try:
                 restored = parse(Restored, (path / _RESTORED).read_bytes(), str(path / _RESTORED))
                 there = wal.read(path / "member" / "wal", whole=False)
-                swapped = side.swapping and not (path / "member").exists() and self._swapped(restored.cluster_id)
+                swapped = side.swapping and not exists(path / "member") and self._swapped(restored.cluster_id)
             except (FileNotFoundError, NotADirectoryError, IsADirectoryError):
                 return None
             except Corrupt as fault:
@@ -402,7 +413,7 @@ class EtcdDirectory:
         said = re.sub(r"[^a-z0-9]+", "-", why.lower()).strip("-")[:40].rstrip("-") or "unsaid"
         name = f"{datetime.now(UTC):%Y%m%dT%H%M%SZ}-g{stamp.generation if stamp else 0}-{said}"
         names = (name if number == 1 else f"{name}-{number}" for number in count(1))
-        return next(self._old / each for each in names if not (self._old / each).exists())
+        return next(self._old / each for each in names if not exists(self._old / each))
 
 
 def _warn_of_strangers(path: Path) -> None:
@@ -433,7 +444,7 @@ def _close_to_strangers(directory: Path) -> None:
 
 
 def _is_log(directory: Path) -> bool:
-    return directory.is_dir() and bool(wal.segments(directory))
+    return is_dir(directory) and bool(wal.segments(directory))
 
 
 def _differ(one: str, other: str) -> bool:

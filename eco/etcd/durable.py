@@ -11,6 +11,7 @@ import errno
 import fcntl
 import os
 import shutil
+import stat
 from contextlib import contextmanager
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -103,6 +104,23 @@ def explained(path: Path) -> Iterator[None]:
         yield
     except OSError as fault:
         raise Unavailable(_sentence(fault, path)) from fault
+
+
+def exists(path: Path) -> bool:
+    """As `Path.exists`, which from Python 3.14 on says no of what it cannot see, too. Raises `OSError` then."""
+    return _mode(path) != 0
+
+
+def is_dir(path: Path) -> bool:
+    """As `Path.is_dir`; raises as `exists`."""
+    return stat.S_ISDIR(_mode(path))
+
+
+def _mode(path: Path) -> int:
+    try:
+        return path.stat().st_mode
+    except (FileNotFoundError, NotADirectoryError):
+        return 0
 
 
 def _sentence(fault: OSError, path: Path) -> str:

@@ -37,7 +37,7 @@ from eco.core.model import DATABASE, MEMBER
 from eco.errors import Corrupt, Unavailable
 from eco.etcd import bolt, marks, tail, wal
 from eco.etcd.copies import copy, in_thread
-from eco.etcd.durable import Durable, explained
+from eco.etcd.durable import Durable, explained, is_dir
 from eco.etcd.holdings import SENT
 from eco.etcd.replay import LONGEST_ELECTION, Removed, replay
 
@@ -263,7 +263,7 @@ class _Work(Struct, frozen=True):
         self.durable.rename("extract.keep", database, self.into / "db")
         with explained(self.into):
             for path in self.into.iterdir():
-                if path.is_dir():
+                if is_dir(path):
                     shutil.rmtree(path)
         return self.into / "db"
 
@@ -327,7 +327,7 @@ def _base(directory: Path, spare: Path | None) -> tuple[Path, Database]:
     if spare is not None:
         return spare, _read(spare)
     with explained(directory):
-        files = sorted(directory.iterdir()) if directory.is_dir() else ()
+        files = sorted(directory.iterdir()) if is_dir(directory) else ()
         paths = [path for path in files if path.name == "db" or path.name.endswith(SENT)]
     found, faults = [], []
     for path in paths:
@@ -347,7 +347,7 @@ def _check_history(member: Path, spare: Path, told: Database) -> None:
     A leader's last snapshot may end in entries that nobody has followed. etcd 3.4 tells no term. Raises `Corrupt`.
     """
     with explained(member):
-        term = wal.term_at(member / "wal", told.consistent_index) if (member / "wal").is_dir() else 0
+        term = wal.term_at(member / "wal", told.consistent_index) if is_dir(member / "wal") else 0
     if not term or told.term not in {0, term}:
         raise Corrupt(f"the log does not go on from {spare.name}: it lacks entry {told.term}/{told.consistent_index}")
 

@@ -21,7 +21,7 @@ from eco.core.model import DATABASE, Data
 from eco.errors import Corrupt, Unavailable
 from eco.etcd import bolt, wal
 from eco.etcd.asides import reaching, version
-from eco.etcd.durable import explained
+from eco.etcd.durable import exists, explained, is_dir
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -63,13 +63,13 @@ class Holdings:
         """Whether the log has any segment."""
         directory = self._path / "wal"
         with explained(directory):
-            return directory.is_dir() and wal.segments(directory) != ()
+            return is_dir(directory) and wal.segments(directory) != ()
 
     def is_blank(self) -> bool:
         """Whether the directory is there without that of the log, which etcd renames into its place with the first
         segment in it, before it talks to anybody (`Create` in server/storage/wal/wal.go); or nothing was logged."""
         with explained(self._path):
-            return self._path.is_dir() and (not (self._path / "wal").exists() or self._is_unbegun())
+            return is_dir(self._path) and (not exists(self._path / "wal") or self._is_unbegun())
 
     def _is_unbegun(self) -> bool:
         """Whether the log ends before its first HardState. Started on that, a founder would know of no voter, for ever:
@@ -88,11 +88,11 @@ class Holdings:
             found = replace(self._found, log=replace(self._found.log, damage=""))
             return (Data.PRESENT if self.is_there() else Data.ABSENT), found
         with explained(directory):
-            segments = wal.segments(directory) if directory.is_dir() else ()
+            segments = wal.segments(directory) if is_dir(directory) else ()
             if not segments and not self._has_lived():
                 self.forget()
                 return Data.ABSENT, self._found
-            files = (*segments, *([self._database] if self._database.exists() else []))
+            files = (*segments, *([self._database] if exists(self._database) else []))
             state = (whole, *map(version, files))
             if state != self._found.state:
                 self._found = self._judged(state, wal.read(directory, whole=whole))
@@ -114,7 +114,7 @@ class Holdings:
         directory without its files may be its mount point. Raises `Unavailable`."""
         for path in (self._path, self._path / "wal", self._database.parent, self._database):
             with explained(path):
-                if path.is_symlink() and (not path.exists() or (used and path.is_dir() and _is_bare(path))):
+                if path.is_symlink() and (not exists(path) or (used and is_dir(path) and _is_bare(path))):
                     lacks = f"{path} is a link to {path.readlink()}, where nothing of etcd is"
                     raise Unavailable(f"{lacks}: mount that disk; or remove the link, if it is lost")
 
@@ -125,7 +125,7 @@ class Holdings:
         one is there without the other, and nothing is lost. The first applied entry writes the
         key below, and of one that does not open its size tells: one so young is small.
         """
-        if not self._database.exists():
+        if not exists(self._database):
             return False
         with suppress(Corrupt):
             read = bolt.read(self._database)
@@ -136,7 +136,7 @@ class Holdings:
         """Hold the log against the database. One that cannot be read is etcd's to judge; but it would take none for an
         empty one."""
         try:
-            there = self._database.exists() and self._database.stat().st_size > 0
+            there = exists(self._database) and self._database.stat().st_size > 0
             read = bolt.read(self._database) if there else bolt.Database(revision=1)
             useless = not read.consistent_index or bolt.is_foreign(self._database, read, log.member_id)
         except (OSError, Corrupt) as fault:
@@ -170,7 +170,7 @@ class Holdings:
         """What is wrong with an empty database, or another's: etcd would serve without what came before the log's last
         snapshot mark, unless a leader's database waits to be put in its place."""
         index = wal.read(self._path / "wal").snapshot_index
-        if not index or self._database.with_name(f"{index:016x}{SENT}").exists():
+        if not index or exists(self._database.with_name(f"{index:016x}{SENT}")):
             return ""
         return f"the database is missing, empty or another's, and the log may lack what came up to entry {index}"
 
@@ -185,7 +185,7 @@ def is_locked(database: Path) -> bool:
     Raises `Unavailable`.
     """
     with explained(database):
-        if not database.exists():
+        if not exists(database):
             return False
         with database.open("rb") as file:
             try:

@@ -20,7 +20,7 @@ from eco.core.model import DATABASE
 from eco.core.setups import minor
 from eco.errors import Corrupt
 from eco.etcd import bolt, wal
-from eco.etcd.durable import explained, flush
+from eco.etcd.durable import exists, explained, flush, is_dir
 from eco.etcd.holdings import is_locked
 from eco.etcd.tail import fields, framed, nested, numeric
 
@@ -57,7 +57,7 @@ def leave_v2_behind(member: Path, before: str = "") -> None:
     """
     database, directory = member / DATABASE, member / "wal"
     with explained(member):
-        if not database.exists() or not directory.is_dir() or is_locked(database):
+        if not exists(database) or not is_dir(directory) or is_locked(database):
             return
         try:
             held = bolt.read(database)

@@ -33,6 +33,7 @@ from google_crc32c import extend
 from msgspec.structs import replace
 
 from eco.errors import Corrupt
+from eco.etcd.durable import is_dir
 from eco.etcd.ids import hexed
 
 if TYPE_CHECKING:
@@ -113,7 +114,7 @@ def read(directory: Path, *, whole: bool = True) -> Log:
 
 def _segments(directory: Path, since: int = 0) -> tuple[tuple[Path, ...], str]:
     """List the segments, and say what is wrong with their row."""
-    paths = segments(directory, since=since) if directory.is_dir() else ()
+    paths = segments(directory, since=since) if is_dir(directory) else ()
     if not paths:
         return (), f"there is no write-ahead log in {directory}"
     numbers = [int(path.name[:16], 16) for path in paths]

@@ -568,3 +568,53 @@ def test_a_disk_for_the_member_alone_is_refused(tmp_path: Path, place: str) -> N
     (tmp_path / place).parent.mkdir(exist_ok=True)
     with small_disk(tmp_path / place, "1m"), pytest.raises(Unavailable, match="have it hold all of"):
         EtcdDirectory(tmp_path).open()
+
+
+# ------------------------------------------------------------------ another directory at its path
+
+
+def test_what_was_decided_about_one_directory_is_not_done_to_another_in_its_place(data: EtcdDirectory) -> None:
+    data.look(running=False)
+    data.path.rename(data.path.with_name("covered"))
+    fill(data.path)
+    (data.path / "eco").mkdir()
+
+    for effect in (partial(data.stamp, "test", MINE), partial(data.set_aside, "test", "rejoin", NEXT)):
+        with pytest.raises(Unavailable, match="not the directory that was looked at"):
+            effect()
+
+    assert sorted(path.name for path in data.path.rglob("*")) == ["db", "eco", "member", "snap"]
+
+
+def test_another_directory_of_the_same_filesystem_is_another_volume(data: EtcdDirectory) -> None:
+    before = data.look(running=False).volume
+
+    data.path.rename(data.path.with_name("covered"))
+
+    assert data.look(running=False).volume not in ("", before)
+
+
+def test_an_incarnation_does_not_come_back_when_its_stamp_is_deleted(data: EtcdDirectory) -> None:
+    first = data.look(running=False).stamp
+    data.stamp("test", replace(first, started=True))
+
+    (data.path / "eco" / "stamp.json").unlink()
+
+    assert data.look(running=False).stamp.incarnation != first.incarnation
+
+
+def test_a_database_without_its_log_is_told_of_when_it_is_set_aside(data: EtcdDirectory) -> None:
+    data.stamp("test", MINE)
+    fill(data.path)
+
+    data.set_aside("test", "rejoin", NEXT)
+
+    assert [aside.incarnation for aside in data.look(running=False).aside] == [MINE.incarnation]
+
+
+def test_a_log_that_cannot_be_seen_is_not_taken_for_none(data: EtcdDirectory) -> None:
+    """`Path.is_dir` says no of a loop; from Python 3.14 on also where rights are missing, or the disk fails."""
+    (data.path / "member").symlink_to("member")
+
+    with pytest.raises(Unavailable):
+        data.look(running=True)

@@ -911,4 +911,18 @@ FOUND = (
         "- {view.o.me}) if view.charter else []",
         "tests/sim/test_sources_that_blink.py::test_a_birth_awaits_who_is_leaving_and_silent_while_the_store_looks_empty",
     ),
+    mutant(
+        "found: data that is mounted over a running etcd passes for its",
+        "eco/core/view.py",
+        'return stamp.member_id not in ("", status.member_id) or stamp.cluster_id not in ("", status.cluster_id)',
+        "return False",
+        "tests/sim/test_mounted_over.py::test_old_data_that_is_mounted_over_a_member_does_not_pass_for_its",
+    ),
+    mutant(
+        "found: the final snapshot is tried once",
+        "eco/agent/backup.py",
+        "while self.world.now() + AGAIN < end:",
+        "while False:",
+        "tests/sim/test_final_snapshots.py::test_the_final_snapshot_outlasts_a_store_that_fails_for_some_seconds",
+    ),
 )

@@ -384,3 +384,13 @@ WORDS = st.text(st.sampled_from("ab/.~\0\né"))
 def test_any_settings_are_either_a_store_or_problems(settings: dict[str, object]) -> None:
     store, problems = FileStore.parse(settings, Path("/etc"))
     assert (store is None) == bool(problems)
+
+
+async def test_what_lies_behind_a_link_is_listed_from_above_it(root: Path, tmp_path: Path) -> None:
+    """A listing that lacks the snapshots would let an empty cluster be born beside them."""
+    (tmp_path / "elsewhere").mkdir()
+    (tmp_path / "elsewhere" / "one.json").write_bytes(b"{}")
+    (root / "k").mkdir(parents=True)
+    (root / "k" / "snapshots").symlink_to(tmp_path / "elsewhere")
+
+    assert await FileStore(root).list("k/") == ("k/snapshots/one.json",)

@@ -17,7 +17,7 @@ from eco.core.steps import Hold
 from eco.core.view import View
 from eco.errors import Corrupt, Unavailable
 from eco.etcd.datadir import EtcdDirectory
-from eco.etcd.durable import explained
+from eco.etcd.durable import exists, explained
 from eco.etcd.holdings import is_locked
 from eco.status.page import compose
 
@@ -67,13 +67,8 @@ def told(o: Observation, me: str, path: Path) -> Sight[Report] | None:
 
 
 def _is_there(path: Path) -> bool:
-    """Whether there is anything; `Path.exists` may say no of what we may not see."""
     with explained(path):
-        try:
-            path.stat()
-        except FileNotFoundError:
-            return False
-    return True
+        return exists(path)
 
 
 def _report(o: Observation, disk: Disk) -> Report:
