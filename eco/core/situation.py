@@ -18,7 +18,7 @@ from eco.core.model import Data, Exit, Holding, Medium, Presence, Running, Stopp
 from eco.core.seeding import listed, may_have_served, obstacle_to_birth
 from eco.core.setback import unborn
 from eco.core.sight import Unknown
-from eco.core.survivors import astray, nothing_left
+from eco.core.survivors import archive_of, astray, nothing_left
 
 if TYPE_CHECKING:
     from eco.core.model import Voter
@@ -301,7 +301,15 @@ def bereft(view: View, memory: Memory, policy: Policy) -> str:
         return ""
     obstacle = obstacle_to_birth(view, memory, policy) if nothing_left(view) else ""
     lived = may_have_served(view)
-    return f"every voter's data is lost, and no snapshot is left: {obstacle}" if obstacle and lived else ""
+    return f"every voter's data is lost, and {_unrestorable(view)}: {obstacle}" if obstacle and lived else ""
+
+
+def _unrestorable(view: View) -> str:
+    archive = archive_of(view)
+    if archive is None or not archive.condemned:
+        return "no snapshot is left"
+    mended = "restart eco on every node once one is mended"
+    return f"no snapshot is left but corrupt ones (the newest is {max(archive.condemned)}; {mended})"
 
 
 def newborn(view: View, _memory: Memory, _policy: Policy) -> str:

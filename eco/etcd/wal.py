@@ -106,27 +106,25 @@ def read(directory: Path, *, whole: bool = True) -> Log:
     """
     paths, damage = _segments(directory)
     reading = _Reading()
-    if not damage and (whole or not reading.glance(paths[-1])):
+    if paths and (whole or damage or not reading.glance(paths[-1])):
         reading = _Reading()
         reading.whole(paths)
     return _judged(reading, damage)
 
 
 def _segments(directory: Path, since: int = 0) -> tuple[tuple[Path, ...], str]:
-    """List the segments, and say what is wrong with their row."""
+    """List the segments up to the first gap, and say what is wrong with their row."""
     paths = segments(directory, since=since) if is_dir(directory) else ()
     if not paths:
         return (), f"there is no write-ahead log in {directory}"
     numbers = [int(path.name[:16], 16) for path in paths]
-    whole = numbers == list(range(numbers[0], numbers[0] + len(numbers)))
-    return paths, "" if whole else f"a segment of the write-ahead log in {directory} is missing"
+    row = tuple(path for at, path in enumerate(paths) if numbers[at] == numbers[0] + at)
+    return row, "" if row == paths else f"a segment of the write-ahead log in {directory} is missing"
 
 
 def _judged(reading: _Reading, damage: str) -> Log:
-    if damage:
-        return Log(damage=damage)
     log = reading.log()
-    return log if log.damage else replace(log, damage=_contradiction(log))
+    return replace(log, damage=damage or log.damage or _contradiction(log))
 
 
 def _contradiction(log: Log) -> str:
@@ -152,7 +150,7 @@ def read_to_end(directory: Path, *, since: int = 0) -> tuple[Log, End | None]:
     """
     paths, damage = _segments(directory, since)
     reading = _Reading()
-    if not damage:
+    if paths:
         reading.whole(paths)
     return _judged(reading, damage), reading.end
 

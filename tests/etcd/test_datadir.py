@@ -15,6 +15,7 @@ from eco.core.model import Data, Disk, Join, Stamp
 from eco.errors import Corrupt, Unavailable
 from eco.etcd.client import EtcdClient
 from eco.etcd.datadir import EtcdDirectory
+from eco.etcd.volume import identity
 from tests.agent.log import write_log
 from tests.etcd.servers import Server, founders, serving
 from tests.small_disks import needs_mount, small_disk
@@ -187,7 +188,8 @@ def test_data_set_aside_is_kept_with_its_stamp(data: EtcdDirectory) -> None:
 
     data.set_aside("aside", "a Newer generation / was founded!", NEXT)
 
-    assert data.look(running=False) == Disk(NEXT, Data.ABSENT, volume=data.look(running=False).volume)
+    disk = data.look(running=False)
+    assert disk == Disk(NEXT, Data.ABSENT, volume=disk.volume, aside=disk.aside)
     (aside,) = (data.path / "eco" / "old").iterdir()
     assert aside.name[16:] == "-g3-a-newer-generation-was-founded"
     assert len(kept(aside / "member")) == 1
@@ -587,11 +589,13 @@ def test_what_was_decided_about_one_directory_is_not_done_to_another_in_its_plac
 
 
 def test_another_directory_of_the_same_filesystem_is_another_volume(data: EtcdDirectory) -> None:
-    before = data.look(running=False).volume
+    data.look(running=False)
 
     data.path.rename(data.path.with_name("covered"))
+    data.path.with_name("other").mkdir()
+    data.path.symlink_to("other")
 
-    assert data.look(running=False).volume not in ("", before)
+    assert data.look(running=False).volume == identity(data.path.with_name("other"))
 
 
 def test_an_incarnation_does_not_come_back_when_its_stamp_is_deleted(data: EtcdDirectory) -> None:

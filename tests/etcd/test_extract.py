@@ -919,3 +919,15 @@ time.sleep(60)
         agent.wait()
 
     wait_until_sync(lambda: not pids.lives(pid, started), 10, "the program is gone")
+
+
+async def test_a_log_that_lacks_a_segment_is_kept_up_to_the_gap(bench: Bench) -> None:
+    servers = bench.cluster()
+    async with serving(servers, bench.client):
+        leader = await bench.undecided(servers)
+    (leader.wal / f"{5:016x}-{0xFFFFF:016x}.wal").touch()
+
+    extracted = await bench.extract(leader.directory / "member")
+
+    assert set(TAIL) <= set(await bench.holds(extracted.db))
+    assert "is missing" in extracted.because

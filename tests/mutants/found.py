@@ -96,8 +96,8 @@ FOUND = (
     mutant(
         "found: the final snapshot goes into another cluster's store",
         "eco/agent/backup.py",
-        "if self._abroad:",
-        "if False:",
+        "if self._abroad or (view.disk",
+        "if (view.disk",
         f"{ABROAD}it_leaves_neither_a_snapshot_nor_a_sign_of_life_there",
     ),
     mutant(
@@ -624,7 +624,7 @@ FOUND = (
     mutant(
         "found: a link to a late disk counts as wiped",
         "eco/etcd/holdings.py",
-        "if path.is_symlink() and (not path.exists() or",
+        "if path.is_symlink() and (not exists(path) or",
         "if path.is_symlink() and (False or",
         "tests/etcd/test_datadir.py::test_what_is_linked_to_a_disk_that_is_not_there_is_not_lost",
     ),
@@ -711,8 +711,8 @@ FOUND = (
     mutant(
         "found: a link to a bare mount point counts as wiped",
         "eco/etcd/holdings.py",
-        "(used and path.is_dir()",
-        "(False and path.is_dir()",
+        "(used and is_dir(path)",
+        "(False and is_dir(path)",
         "tests/etcd/test_datadir.py::test_what_is_linked_to_a_bare_mount_point_is_not_lost_once_etcd_has_used_it",
     ),
     mutant(
