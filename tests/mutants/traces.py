@@ -348,8 +348,8 @@ TRACES = (
             *NEVER_SERVED,
             Edit(
                 PROOF,
-                "if any(report.holding is not Holding.EMPTY or report.side not in ready for report in peers) or departing(view):",
-                "if any(report.side not in ready for report in peers) or departing(view):",
+                "report.holding is not Holding.EMPTY or report.side not in ready for",
+                "report.side not in ready for",
             ),
         ),
         (f"{BIRTHS}two_wiped_founders_and_a_late_one_are_not_born_again_trace22",),

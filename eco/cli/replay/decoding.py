@@ -193,6 +193,7 @@ _MEMORY: dict[str, Read] = {
     "declined": _plain(float | None),
     "unsaved": _plain(bool),
     "adrift_since": _plain(float | None),
+    "joined": _plain(tuple[str, float] | None),
     "apart_since": _plain(float | None),
     "slow_since": _plain(float | None),
     "let_go": _plain(frozenset[str]),
