@@ -916,7 +916,7 @@ FOUND = (
         "eco/core/view.py",
         'return stamp.member_id not in ("", status.member_id) or stamp.cluster_id not in ("", status.cluster_id)',
         "return False",
-        "tests/sim/test_mounted_over.py::test_old_data_that_is_mounted_over_a_member_does_not_pass_for_its",
+        "tests/sim/test_covered_members.py::test_old_data_that_is_mounted_over_a_member_does_not_pass_for_its",
     ),
     mutant(
         "found: the final snapshot is tried once",
