@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import json
 import os
+import shutil
 import signal
 import subprocess
 import sys
@@ -227,6 +228,15 @@ def test_a_killed_etcd_is_the_agents_to_start(dev: DevCluster) -> None:
 
     wait_until_sync(lambda: etcds(dev.healthy())["n2"] != etcds(before)["n2"], HEALTHY, "n2's etcd runs again")
     assert agents(dev.healthy()) == agents(before)
+
+
+def test_an_etcd_is_killed_although_its_directory_was_deleted(dev: DevCluster) -> None:
+    dev.do("pause", "n2")  # or its member would be replaced first
+    shutil.rmtree(dev.root / "n2" / "data")
+
+    assert "killed the agent and etcd" in dev.do("kill", "n2")
+
+    dev.healthy()
 
 
 def test_a_paused_node_answers_nobody_until_it_goes_on(dev: DevCluster) -> None:

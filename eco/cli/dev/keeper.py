@@ -21,6 +21,7 @@ from eco.cli.dev.processes import Identity, ended, unlocked
 from eco.cli.exits import Exit
 from eco.errors import EcoError
 from eco.etcd import pids
+from eco.etcd.flags import SIGNATURE
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -201,11 +202,12 @@ class Keeper:
             process.signal(number)
 
     def _etcd(self) -> Identity | None:
-        """The node's etcd, by its pid file, else (its agent died in between) by the lock it holds."""
+        """The node's etcd, by its pid file, else by the lock it holds, else (both were deleted) by its command line."""
         recorded = read_identity(self.home.etcd_pid)
         if recorded is not None and recorded.alive:
             return recorded
         pid = pids.find(self.home.data, self.home.lock)
+        pid = pid or pids.find_started((f"--data-dir={self.home.data}", *SIGNATURE))
         return Identity.of(pid) if pid else None
 
 
