@@ -17,7 +17,7 @@ from msgspec.structs import replace
 from eco.core.model import DATABASE, MEMBER, DataSet, Stamp
 from eco.errors import Corrupt, Unavailable
 from eco.etcd import bolt, wal
-from eco.etcd.durable import exists, is_dir
+from eco.etcd.durable import exists
 from eco.formats import dump, parse
 
 if TYPE_CHECKING:
@@ -74,19 +74,16 @@ def reaching(log: wal.Log, read: bolt.Database) -> wal.Log:
 def _holds(member: Path) -> bool:
     """Whether there is a log, or a database that has lost its."""
     try:
-        return bool(_segments(member)) or exists(member / DATABASE)
+        return bool(wal.segments_if_any(member / "wal")) or exists(member / DATABASE)
     except OSError:
         return True  # there is one, and what is wrong with it is told
-
-
-def _segments(member: Path) -> tuple[Path, ...]:
-    return wal.segments(member / "wal") if is_dir(member / "wal") else ()
 
 
 def _read(path: Path, holder: str, durable: Durable) -> Aside:
     stamp = path / "stamp.json"
     try:
-        read_of = tuple(map(version, (*_segments(path / MEMBER), *([stamp] if exists(stamp) else []))))
+        segments = wal.segments_if_any(path / MEMBER / "wal")
+        read_of = tuple(map(version, (*segments, *([stamp] if exists(stamp) else []))))
         remembered = _remembered(path / _REACH)
         if remembered is not None and remembered.read_of == read_of and remembered.data.place == path.name:
             return replace(remembered, data=replace(remembered.data, holder=holder))

@@ -258,7 +258,7 @@ class EtcdDirectory:
         if (side.number, side.incarnation, side.token) != (then.generation, then.incarnation, then.token):
             raise Bug(f"the side directory of claim {side.number} is not what is to be put in")
         fresh = self._next / str(side.number) / "member"
-        if _is_log(fresh / "wal"):
+        if wal.segments_if_any(fresh / "wal"):
             if not side.swapping:
                 self.stamp("swap.begin", replace(stamp, name=then.name, side=replace(side, swapping=True)))
             self._move_aside("swap.aside", "reseeded")
@@ -441,10 +441,6 @@ def _close_to_strangers(directory: Path) -> None:
         _logger.warning("%s is open to every user of this machine, and I may not change that: chmod 700 it", directory)
     else:
         _logger.warning("%s was open to every user of this machine: what is secret in it may be known", directory)
-
-
-def _is_log(directory: Path) -> bool:
-    return is_dir(directory) and bool(wal.segments(directory))
 
 
 def _differ(one: str, other: str) -> bool:

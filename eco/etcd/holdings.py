@@ -63,7 +63,7 @@ class Holdings:
         """Whether the log has any segment."""
         directory = self._path / "wal"
         with explained(directory):
-            return is_dir(directory) and wal.segments(directory) != ()
+            return wal.segments_if_any(directory) != ()
 
     def is_blank(self) -> bool:
         """Whether the directory is there without that of the log, which etcd renames into its place with the first
@@ -88,7 +88,7 @@ class Holdings:
             found = replace(self._found, log=replace(self._found.log, damage=""))
             return (Data.PRESENT if self.is_there() else Data.ABSENT), found
         with explained(directory):
-            segments = wal.segments(directory) if is_dir(directory) else ()
+            segments = wal.segments_if_any(directory)
             if not segments and not self._has_lived():
                 self.forget()
                 return Data.ABSENT, self._found

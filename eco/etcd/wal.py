@@ -95,6 +95,11 @@ def segments(directory: Path, *, since: int = 0) -> tuple[Path, ...]:
     return tuple(paths[before[-1] if since and before else 0 :])
 
 
+def segments_if_any(directory: Path, *, since: int = 0) -> tuple[Path, ...]:
+    """As `segments`; none where there is no such directory."""
+    return segments(directory, since=since) if is_dir(directory) else ()
+
+
 def read(directory: Path, *, whole: bool = True) -> Log:
     """Read the log in `directory`. Raises `OSError` when the disk does not give it.
 
@@ -114,7 +119,7 @@ def read(directory: Path, *, whole: bool = True) -> Log:
 
 def _segments(directory: Path, since: int = 0) -> tuple[tuple[Path, ...], str]:
     """List the segments up to the first gap, and say what is wrong with their row."""
-    paths = segments(directory, since=since) if is_dir(directory) else ()
+    paths = segments_if_any(directory, since=since)
     if not paths:
         return (), f"there is no write-ahead log in {directory}"
     numbers = [int(path.name[:16], 16) for path in paths]
