@@ -108,7 +108,7 @@ class _Inlet:
 async def unpack(chunks: AsyncGenerator[bytes], take: Callable[[bytes], None]) -> None:
     """Have `take` what the chunks of a zstd, gzip or plain file unpack to, in blocks, by its first bytes.
 
-    It is called in the thread that unpacks, while the block is in the processor's cache. Raises `Corrupt`.
+    It is called in the thread that unpacks. Raises `Corrupt`.
     """
     inlet = _Inlet()
     reader: _Reader | None = None

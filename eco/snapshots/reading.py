@@ -15,7 +15,8 @@ import shutil
 import sys
 from collections import deque
 from concurrent.futures import Future, ThreadPoolExecutor
-from contextlib import ExitStack, aclosing, contextmanager
+from contextlib import ExitStack, aclosing, asynccontextmanager, contextmanager
+from functools import partial
 from typing import TYPE_CHECKING, BinaryIO
 
 from eco.errors import Corrupt, Refused, Unavailable
@@ -35,7 +36,7 @@ if TYPE_CHECKING:
 log = logging.getLogger(__name__)
 
 BEHIND = 4
-"""Blocks that may wait to be written."""
+"""Blocks that may wait to be hashed, and to be written."""
 
 
 async def fetch(
@@ -51,12 +52,8 @@ async def fetch(
     the file then.
     """
     with _created(into, max(snapshot.raw_size, snapshot.stored_size)) as file:
-        writer = _Writer(into, file)
-        try:
-            await _Reading(snapshot, progress, opening, writer.write).database(chunks)
-            await in_thread(writer.wait)
-        finally:
-            await in_thread(writer.close)
+        async with _behind("writing", partial(_write, into, file)) as write:
+            await _Reading(snapshot, progress, opening, write).database(chunks)
         await in_thread(_agree, snapshot, into)
 
 
@@ -79,7 +76,8 @@ class _Reading:
 
     async def database(self, chunks: AsyncGenerator[bytes]) -> None:
         """Write the database without trailing hash, in blocks; it returns only when all agrees."""
-        await unpack(ahead(self._opened(self._counted(staged(chunks, self._stored.feed)))), self._take)
+        async with _behind("hashing", self._take) as take:  # the slowest stage, where no instruction does SHA-256
+            await unpack(ahead(self._opened(self._counted(staged(chunks, self._stored.feed)))), take)
         _expect("stored bytes", self._stored.size, self._snapshot.stored_size)
         if self._snapshot.original:
             await in_thread(self._write, self._raw.finish(required=False))
@@ -110,29 +108,29 @@ class _Reading:
         self._write(database)
 
 
-class _Writer:
-    """Writes blocks in a thread of its own, a few behind: the loop is too slow a go-between for every mebibyte.
+@asynccontextmanager
+async def _behind(name: str, work: Callable[[bytes], None]) -> AsyncGenerator[Callable[[bytes], None]]:
+    """Have a thread of its own work on blocks, a few behind: the loop is too slow a go-between for every mebibyte.
 
-    Its methods block, and raise what an earlier block has failed with.
+    What is given takes a block; it blocks, and raises what an earlier one has failed with. At the end all work is
+    done, or called off.
     """
+    thread = ThreadPoolExecutor(1, name)
+    begun: deque[Future[None]] = deque()
 
-    def __init__(self, path: Path, file: BinaryIO) -> None:
-        self._to = path, file
-        self._thread = ThreadPoolExecutor(1, "writing")
-        self._begun: deque[Future[None]] = deque()
+    def wait(left: int) -> None:
+        while len(begun) > left:
+            begun.popleft().result()
 
-    def write(self, block: bytes) -> None:
-        self._begun.append(self._thread.submit(_write, *self._to, block))
-        self.wait(BEHIND)
+    def take(block: bytes) -> None:
+        begun.append(thread.submit(work, block))
+        wait(BEHIND)
 
-    def wait(self, left: int = 0) -> None:
-        """Until no more than so many blocks are left to be written."""
-        while len(self._begun) > left:
-            self._begun.popleft().result()
-
-    def close(self) -> None:
-        """Return when nothing writes any more."""
-        self._thread.shutdown(cancel_futures=True)
+    try:
+        yield take
+        await in_thread(wait, 0)
+    finally:
+        await in_thread(partial(thread.shutdown, cancel_futures=True))
 
 
 def _write(path: Path, file: BinaryIO, block: bytes) -> None:
