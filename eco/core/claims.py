@@ -36,6 +36,7 @@ if TYPE_CHECKING:
 
 UNLISTED = "it answers, and the provider does not list it: bring it back into the group"
 OTHER_DATA = "whose disk holds the data of another: put the right one back"
+NAMELESS = "whose data has lost its stamp and its log: it counts, but may not be all that this voter held"
 RELAPSES, RELAPSE = 4, 600.0
 """So many generations within so many seconds are enough, where the founder's data is damaged again."""
 
@@ -92,9 +93,9 @@ def _awaited(view: View, voter: Voter) -> str:
     if voter.name == view.o.me:
         late = view.evidence(voter) is Evidence.UNKNOWN
         own = f"whose volume {voter.volume or 'of then'} is not mounted" if late else "which has not frozen its data"
-        return f"{voter.name} (this node, {OTHER_DATA if holds_another(view, voter) else own})"
-    if report is not None and holds_another(view, voter):
-        return f"{voter.name} ({report.situation}, {OTHER_DATA})"
+        return f"{voter.name} (this node, {other_data(view, voter) or own})"
+    if report is not None and (other := other_data(view, voter)):
+        return f"{voter.name} ({report.situation}, {other})"
     if report is not None and report.situation == "ALIEN":
         return f"{voter.name} (ALIEN: {report.because})"
     if report is not None and report.paused:
@@ -109,15 +110,20 @@ def _awaited(view: View, voter: Voter) -> str:
     return f"{voter.name} ({sight.because if isinstance(sight, Unknown) else 'not listed, and not said to be gone'})"
 
 
-def holds_another(view: View, voter: Voter) -> bool:
-    """Whether its disk holds data, and not this voter's: two were exchanged, or it is from before this one joined."""
+def other_data(view: View, voter: Voter) -> str:
+    """The clause that says that its disk holds data, and not this voter's, or not for certain: two were exchanged, or
+    it is from before this one joined; else ""."""
     report, disk = view.reports.get(voter.name), view.disk
-    if voter.name == view.o.me:
-        holding, incarnation = view.holding, disk.stamp.incarnation if disk is not None else ""
+    if voter.name == view.o.me and disk is not None:
+        holding, incarnation, nameless = view.holding, disk.stamp.incarnation, view.generation and not view.my_id
+    elif report is not None:
+        holding, incarnation, nameless = report.holding, report.incarnation, report.generation and not report.member_id
     else:
-        holding, incarnation = (report.holding, report.incarnation) if report is not None else (Holding.LATE, "")
+        return ""
     strange = "" != voter.incarnation != incarnation and view.evidence(voter) is Evidence.UNKNOWN
-    return strange and holding.is_something
+    if not (strange and holding.is_something):
+        return ""
+    return NAMELESS if nameless and holding is Holding.DAMAGED else OTHER_DATA
 
 
 def _unfrozen(view: View) -> str:

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING
 from eco.core import reseeding as recovery
 from eco.core import setback
 from eco.core.apart import BARE
-from eco.core.claims import OTHER_DATA, UNLISTED, holds_another
+from eco.core.claims import UNLISTED, other_data
 from eco.core.decision import Memory
 from eco.core.forgetting import outvoted
 from eco.core.model import Data, Exit, Holding, Medium, Presence, Running, Stopped, Verdict
@@ -389,8 +389,9 @@ def _missed(view: View, memory: Memory, policy: Policy) -> str:
     if deleted := sorted(v.name for v in voters if view.deleted(v)):
         said = f"a new one in its place tells whether the data is lost, or you do: eco recover --lost {deleted[0]}"
         whom = f"{whom}; the volume of {listed(deleted)} was deleted, and {said}"
-    if mistaken := sorted(v.name for v in voters if holds_another(view, v)):
-        whom = f"{whom}; {mistaken[0]}, {OTHER_DATA}, or say that it is lost: eco recover --lost {mistaken[0]}"
+    if mistaken := [(v.name, other) for v in voters if (other := other_data(view, v))]:
+        name, other = min(mistaken)
+        whom = f"{whom}; {name}, {other}, or say that it is lost: eco recover --lost {name}"
     for voter in voters:
         if volumes := view.group.kept.get(voter.name) if view.group else None:
             whom = f"{whom}; {voter.name} has ended without its {listed([*volumes])}, which {_outlived(view, voter)}"

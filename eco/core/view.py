@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from enum import Enum
 from functools import cached_property, lru_cache
+from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
 
@@ -42,6 +43,9 @@ from eco.core.model import (
 from eco.core.quorum import majority
 from eco.core.setups import leap, minor
 from eco.core.sight import Known
+
+if TYPE_CHECKING:
+    from collections.abc import Collection
 
 
 class Evidence(Enum):
@@ -97,10 +101,20 @@ class View:
             disk = replace(disk, stamp=replace(disk.stamp, join=None))
         if disk is not None and disk.aside:
             disk = replace(disk, aside=self._ours(disk.aside))
+        if disk is not None and disk.data is Data.DAMAGED and not (disk.cluster_id or disk.stamp.cluster_id):
+            disk = replace(disk, cluster_id=self._cluster_of(disk.peer_urls))
         if disk is None or self.registry is None or not self._moves(disk):
             return disk
         registry_id = self.registry.registry_id
         return replace(disk, stamp=replace(disk.stamp, registry_id=registry_id, generation=0, token="", rosters=()))
+
+    def _cluster_of(self, members: Collection[Id]) -> Id:
+        """The id of the newest cluster, if it has had one of these members; else "". A database names no cluster: where
+        stamp and log are lost, its members tell whose it is."""
+        if self.registry is None or self.charter is None:
+            return ""
+        voters = (*self.charter.founders, *(voter for roster in self.registry.rosters for voter in roster.voters))
+        return self.charter.cluster_id if any(voter.member_id in members for voter in voters) else ""
 
     def _moves(self, disk: Disk) -> bool:
         """Whether members of one cluster were registered in stores that were not shared, and mine is now: its newest

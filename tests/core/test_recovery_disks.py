@@ -248,3 +248,12 @@ def test_the_same_log_under_another_stamp_is_not_called_anothers() -> None:
     peers = {"c": restamped} | dict.fromkeys("bde")
     because = settled(scene(mine(pledge=2), peers, charters=(five,), gone=("b", "d", "e"))).because
     assert "awaiting c (FROZEN, its data is not frozen for number 2)" in because
+
+
+@pytest.mark.parametrize(("member", "generation"), [("mb", 1), ("of another cluster", 0)])
+def test_a_database_without_stamp_and_log_is_known_by_its_members(member: str, generation: int) -> None:
+    nameless = replace(bare(), data=Data.DAMAGED, damage="no log", stamped=False, last_term=2, last_index=50)
+
+    view = View(alone(replace(nameless, peer_urls={member: (url("b"),)})))
+
+    assert [s.generation for s in data_sets(view)] == [generation] * generation

@@ -204,3 +204,30 @@ def test_an_order_leads_past_an_entry_that_every_etcd_dies_of(new_fleet: Callabl
     fleet.healthy(60)
     assert node.etcd.get("before") is not None
     assert len(fleet.founded()) == 2
+
+
+def test_a_database_without_stamp_and_log_is_gone_on_from(new_fleet: Callable[..., Fleet]) -> None:
+    """Nothing but the members in it tells whose it is, and the only snapshot is of the birth."""
+    fleet = new_fleet(extra=QUICK)
+    a, b, c = fleet.nodes.values()
+    fleet.start()
+    fleet.healthy(60)
+    eventually(lambda: snapshots(fleet), WAITS, "the first snapshot")
+    c.etcd.put("newer", "than the snapshot")
+    database = c.data / "member" / "snap" / "db"
+    eventually(lambda: b"than the snapshot" in database.read_bytes(), WAITS, "it is in the database")
+    c.etcd.put("later", "so that the transaction before has ended")
+    eventually(lambda: b"the transaction before" in database.read_bytes(), WAITS, "that, too")
+    power_off([c])
+    destroy([a, b])
+    shutil.rmtree(c.data / "member" / "wal")
+    shutil.rmtree(c.data / "eco")
+    revive([a, b, c])
+    eventually(lambda: "has lost its stamp and its log" in recover(a).stdout, 2 * WAITS, "the reason")
+
+    given = recover(a, "--lost", "c", "--yes")
+
+    assert given.returncode == 0, given.stdout + given.stderr
+    assert "would begin from the log of c" in given.stdout
+    fleet.healthy(90)
+    assert len(a.etcd.everything("newer")) == 1

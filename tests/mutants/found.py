@@ -925,4 +925,11 @@ FOUND = (
         "while False:",
         "tests/sim/test_final_snapshots.py::test_the_final_snapshot_outlasts_a_store_that_fails_for_some_seconds",
     ),
+    mutant(
+        "found: a database without stamp and log counts for nothing",
+        "eco/core/view.py",
+        "disk = replace(disk, cluster_id=self._cluster_of(disk.peer_urls))",
+        "pass",
+        "tests/core/test_recovery_disks.py",
+    ),
 )
