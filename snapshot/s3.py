@@ -82,6 +82,13 @@ _UNTOLD = ("AccessDenied", "NotImplemented", "MethodNotAllowed")
 """How servers say that they do not tell about versions."""
 _TAKEN, _CONFLICT = "PreconditionFailed", "ConditionalRequestConflict"
 _UNKEYED = "InvalidRequest"
+_MARKS = {
+    "list_objects_v2": ("IsTruncated",),
+    "list_object_versions": ("IsTruncated",),
+    "get_object": ("ContentRange", "ETag"),
+    "put_object": ("ETag",),
+}
+"""One of these is in every success of S3, and none in the page that a proxy shows with status 200."""
 
 _KEYS = (
     *("bucket", "prefix", "region", "endpoint", "path-style", "ca-file", "checksum"),
@@ -362,7 +369,8 @@ class S3Store:
         versions: dict[str, list[dict[str, Any]]] = {}
         further: dict[str, str] = {}
         while True:
-            answer = await self._ask("list_object_versions", *_UNTOLD, Prefix=prefix, MaxKeys=self.page, **further)
+            untold = () if further else _UNTOLD  # half a list is none
+            answer = await self._ask("list_object_versions", *untold, Prefix=prefix, MaxKeys=self.page, **further)
             for found in answer.get("Versions", ()):
                 versions.setdefault(found["Key"], []).append(found)
             if not answer.get("IsTruncated"):
@@ -393,7 +401,10 @@ class S3Store:
         encryption = self._bucket.encryption if operation in _BEGINNING else {}
         key = self._bucket.key if operation in _WRITING else {}
         how = {"deadline": self.deadline, **encryption, **key, **request}
-        return await self._s3.ask(operation, *expected, **how, Bucket=self._bucket.name)
+        answer = await self._s3.ask(operation, *expected, **how, Bucket=self._bucket.name)
+        if operation in _MARKS and not _code(answer) and answer.keys().isdisjoint(_MARKS[operation]):
+            raise Unavailable(f"what answers {operation} for {self._bucket.where} is not S3: is a proxy in between?")
+        return answer
 
 
 def _code(answer: Mapping[str, Any]) -> str:

@@ -284,9 +284,10 @@ class Restoring:
             if broken and (spared := await self._spared(job, member, place)):
                 return spared
             raise
-        if own.kept_index >= own.last_index:
+        if own.kept_index >= own.last_index or job.spares == ():
             return own
-        return await self._spared(job, member, place) or own
+        # A spare is tried in the same place, for the disk need not have room for two: what came before is gone then.
+        return await self._spared(job, member, place) or await self._sound(job, member, place)
 
     async def _spared(self, job: Job, member: Path, place: Path) -> extract.Extracted | None:
         """The whole log, gone on from the best snapshot that it does go on from."""
@@ -295,7 +296,8 @@ class Restoring:
         for snapshot in job.spares:
             with suppress(Corrupt):
                 return await self._sound(job, member, place, await self._fetched(snapshot, place))
-            (place / FETCHED).unlink(missing_ok=True)
+            with explained(place):
+                (place / FETCHED).unlink(missing_ok=True)
         return None
 
     async def _sound(self, job: Job, member: Path, place: Path, spare: Path | None = None) -> extract.Extracted:

@@ -31,6 +31,7 @@ from eco.core.survivors import (
     breach,
     complete,
     data_sets,
+    falls_short,
     generation_told,
     is_witness,
     ordered,
@@ -154,7 +155,7 @@ def swap(step: Swap | Forfeit, view: View) -> str:
         return "I3: I hold no side directory of this number, or etcd runs"
     if side.forfeited:
         return "I3: it was forfeited, and counts as lost for ever"
-    whole = view.disk.restored is not None and view.disk.restored.number == side.number
+    whole = view.disk.restored is not None and view.disk.restored.number == side.number and not falls_short(view)
     if isinstance(step, Forfeit) is whole:
         return "I1: what I have made ready is whole" if whole else "I7: what I have made ready is not whole"
     if side.swapping:

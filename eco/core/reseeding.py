@@ -45,6 +45,7 @@ from eco.core.survivors import (
     complete,
     data_sets,
     described,
+    falls_short,
     no_source,
     ordered,
     reference,
@@ -337,6 +338,8 @@ def chartered(view: View) -> Step | None:
         wait = f"the swap to generation {side.number} has begun, and what was made ready for it is damaged"
         return Hold(f"{wait}; awaiting its charter from the registry") if side.swapping else None
     if disk.restored is not None and disk.restored.number == side.number:
+        if falls_short(view):
+            return Forfeit(side.number, f"generation {side.number} cannot be made whole again: {disk.restored.dropped}")
         return Swap(side.number, f"charter {side.number} founds the generation that I have made ready: put it in place")
     return _again(view, disk, side)
 

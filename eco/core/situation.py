@@ -11,14 +11,14 @@ from typing import TYPE_CHECKING
 from eco.core import reseeding as recovery
 from eco.core import setback
 from eco.core.apart import BARE
-from eco.core.claims import UNLISTED, other_data
+from eco.core.claims import UNLISTED, leaderless, other_data
 from eco.core.decision import Memory
 from eco.core.forgetting import outvoted
 from eco.core.model import Data, Exit, Holding, Medium, Presence, Running, Stopped, Verdict
 from eco.core.seeding import listed, may_have_served, obstacle_to_birth
 from eco.core.setback import unborn
 from eco.core.sight import Unknown
-from eco.core.survivors import archive_of, astray, nothing_left
+from eco.core.survivors import archive_of, astray, nothing_left, strangers
 
 if TYPE_CHECKING:
     from eco.core.model import Voter
@@ -201,8 +201,28 @@ def dormant(view: View, memory: Memory, policy: Policy) -> str:
 
 def unstartable(view: View, memory: Memory, policy: Policy) -> str:
     """What good data waits for before etcd is started on it; "" for nothing."""
-    told = _recalled(view, memory) or _outdated(view, memory)
+    told = _recalled(view, memory) or _outdated(view, memory) or _one_of_several(view, memory, policy)
     return view.leap or told or setback.doubt(view) or outvoted(view, memory, policy)
+
+
+def _one_of_several(view: View, memory: Memory, policy: Policy) -> str:
+    """A snapshot that is restored on every node, as etcd's runbooks say, makes a cluster of one on each: all would
+    serve at once, before any charter tells which of them counts."""
+    disk = view.disk
+    if disk is None or disk.stamp.started or view.charter is not None or set(disk.peer_urls) != {disk.member_id}:
+        return ""
+    others = [
+        n for n, r in view.reports.items() if r.holding.is_something and r.cluster_id not in ("", disk.cluster_id)
+    ]
+    if others:
+        way_out = f"keep that of one node, and on every other one stop eco and {BEGIN_ANEW}"
+        return f"my data is a cluster of its own, and {listed(sorted(others))} holds another: {way_out}"
+    silent, left = strangers(view), policy.gather_patience - leaderless(view, memory)
+    return (
+        f"awaiting {listed(silent)}, which may hold another cluster, for {left:.0f} s more"
+        if silent and left > 0
+        else ""
+    )
 
 
 def _recalled(view: View, memory: Memory) -> str:

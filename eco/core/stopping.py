@@ -236,7 +236,7 @@ def _leave(view: View, memory: Memory, policy: Policy) -> Step:
     if not isinstance(view.o.process, Running):
         return _left(view, memory, policy, final=final)
     waited = view.o.now - asked if asked is not None else 0.0
-    if final and waited >= policy.leave_patience:
+    if final and waited >= policy.leave_patience and not _indispensable(view):
         return Stop(f"asked to leave {waited:.0f} s ago; waiting no longer to be removed", then_exit=True)
     if view.leading:
         heir = successor(view)
@@ -245,7 +245,15 @@ def _leave(view: View, memory: Memory, policy: Policy) -> Step:
         return look_after(view, memory, policy) or Hold("I am leaving, but nobody can take over leadership")
     if view.removed:
         return Stop("I have been removed from the cluster", then_exit=final)
-    return Hold("leaving: awaiting my removal by the leader's agent")
+    needed = "; without me there is no quorum until then (to stay, restart eco)" if _indispensable(view) else ""
+    return Hold(f"leaving: awaiting my removal by the leader's agent{needed}")
+
+
+def _indispensable(view: View) -> bool:
+    """Whether voters that stay would lose their quorum with me, and no supervisor waits for my end."""
+    staying = set(_voting_names(view)) - {view.o.me} - {name for name, r in view.reports.items() if r.leaving}
+    needed = view.o.me in _voting_names(view) and not affordable(view, view.o.me)
+    return view.o.intent.stopping_since is None and bool(staying) and needed
 
 
 def _left(view: View, memory: Memory, policy: Policy, *, final: bool) -> Step:

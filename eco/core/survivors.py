@@ -373,3 +373,12 @@ def described(source: DataSet | Snapshot) -> str:
     where = "the log" if source.place == MEMBER else f"the data set aside as {source.place}"
     reach = f"last entry {source.last_term}/{source.last_index}"
     return f"{where} of {source.holder} (generation {source.generation}, {reach})"
+
+
+def falls_short(view: View) -> bool:
+    """Whether what I have made ready once more, for a generation that is founded, lacks what its charter promises.
+    Other disks may have that."""
+    restored, charter = view.disk.restored if view.disk is not None else None, view.charter
+    if restored is None or charter is None or not restored.dropped or (view.disk and view.disk.stamp.swapping):
+        return False
+    return charter.loss is None or restored.index < charter.loss.index

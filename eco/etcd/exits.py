@@ -44,6 +44,9 @@ _DAMAGED = re.compile(
 )
 _GO_DIES = re.compile(r"(?:panic|fatal error): (.+)")
 
+UNEXPLAINED = "it exited with status"
+"""How the clause begins where etcd has written no line that it died of."""
+
 
 def judge(status: int | None, log: bytes, *, disk: str = "") -> tuple[Exit, str]:
     """What an end that nobody asked for means, and a clause for a human, at most 300 characters.
@@ -106,7 +109,7 @@ def _unspoken(status: int | None, complaint: str) -> str:
     if status < 0:
         cause = " (by hand, or because memory ran out)" if status == -signal.SIGKILL else ""
         return f"it was killed by {_name(-status)}{cause}"
-    return f"it exited with status {status}" + (f": {complaint}" if complaint else " and left no word")
+    return f"{UNEXPLAINED} {status}" + (f": {complaint}" if complaint else " and left no word")
 
 
 def _name(number: int) -> str:

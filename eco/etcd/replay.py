@@ -30,6 +30,7 @@ from typing import TYPE_CHECKING
 from eco.core.model import Exit
 from eco.errors import Corrupt, EcoError, Unavailable
 from eco.etcd.durable import explained
+from eco.etcd.exits import UNEXPLAINED
 from eco.etcd.flags import knows
 from eco.etcd.leashed import end, leashed
 
@@ -119,7 +120,9 @@ async def _applied(process: Process, socket: Path, log: Path, until: int, progre
     while reached < until:
         if process.returncode is not None:
             exit_, words = end(process.returncode, log)
-            raise _FAULTS.get(exit_, Corrupt)(f"etcd cannot apply the log: {words}")
+            # A full disk takes no last words, and may have room again when that is looked into.
+            fault = Unavailable if words.startswith(UNEXPLAINED) else _FAULTS.get(exit_, Corrupt)
+            raise fault(f"etcd cannot apply the log: {words}")
         if loop.time() > deadline:
             raise Unavailable(f"etcd has not applied its log in time: it is at index {max(reached, 0)} of {until}")
         index = await _index(socket)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import dataclasses
+import hashlib
 import subprocess
 import sys
 from contextlib import aclosing
@@ -17,14 +18,16 @@ from eco.core.model import MEMBER, Data, Origin, Side, Stamp
 from eco.etcd import bolt, wal
 from eco.etcd.client import EtcdClient
 from eco.etcd.datadir import EtcdDirectory
+from eco.sim.database import database as played_database
 from eco.snapshots import Archive
 from eco.testing import MemoryStore
 from tests.etcd.servers import Server, founders, serving
 from tests.etcd.stored import Stored, garble, rot
+from tests.etcd.test_extract import DEADLY, UNWRITTEN, appended
 from tests.support import wait_until
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
+    from collections.abc import AsyncGenerator, Callable
     from pathlib import Path
 
     from eco.core.model import Work
@@ -192,6 +195,36 @@ async def test_a_log_whose_database_is_too_old_or_unreadable_goes_on_from_a_snap
     data.close()
     assert restored is not None
     assert (restored.revision, restored.dropped) == (revision, "")
+
+
+async def test_what_a_log_gives_in_part_outlasts_a_snapshot_that_gives_no_more(
+    etcd_binaries: Binaries, addresses: Addresses, tmp_path: Path
+) -> None:
+    async def of_another_term() -> AsyncGenerator[bytes]:
+        raw = played_database(2, 2, 99, b"")
+        yield raw + hashlib.sha256(raw).digest()
+
+    (server,) = founders(etcd_binaries.etcd, addresses.several(1), tmp_path, (UNWRITTEN,))
+    client, stored, archive = EtcdClient(), Stored(), Archive(MemoryStore(), "k")
+    snapshot = await archive.save(of_another_term(), **ABOUT, progress=lambda _: None)
+    async with serving([server], client):
+        await stored.put(server, "acknowledged")
+        revision = (await client.status(server.urls)).revision
+        server.kill()
+    await stored.close()
+    appended(server.directory / "member", DEADLY, committed=True)
+    data = EtcdDirectory(server.directory, "a")
+    side = Side(2, "33333333", "k-g2-token", Origin.SURVIVOR, MEMBER, bump=False)
+    data.stamp("test", replace(data.look(running=False).stamp, started=True, side=side))
+    worker = Restoring(data, archive, EtcdTools(etcd_binaries, 1000), now, lambda: None)
+
+    await worker.begin(Job(side, server.directory / "member", "a", server.at.peer_url, spares=(snapshot,)))
+    await wait_until(lambda: not worker.work.busy, 120, "it is made ready")
+
+    restored = data.look(running=False).restored
+    data.close()
+    assert restored is not None, worker.work
+    assert restored.revision == revision
 
 
 def over(worker: Restoring, stages: set[str]) -> bool:

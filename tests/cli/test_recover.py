@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Any
 import pytest
 
 from eco.cli.recover.disk import told
-from eco.core.model import Beat, Observation, Origin, Stamp, Stopped, Voter
+from eco.core.model import Beat, Observation, Origin, Stamp, Stopped, Verdict, Voter
 from eco.core.sight import Unknown
 from eco.etcd.datadir import EtcdDirectory
 from eco.registry import Registry
@@ -334,3 +334,18 @@ def test_a_disk_that_only_the_agents_user_may_read_is_said_to_be_that(disk: Path
         disk.chmod(0o700)
 
     assert seen == Unknown(f"{disk} is another user's: run this as root, or as the agent's user")
+
+
+async def test_an_order_is_taken_back(eco: Eco, config: Path, registry: Registry) -> None:
+    await eco("recover", "--lost", "n2", "--yes", "--no-follow", "--config", config)
+    shown = await eco("recover", "--withdraw", "--dry-run", "--output", "json", "--config", config)
+    assert json.loads(shown.stdout)["withdrawn"] is False
+    assert (await eco("recover", "--withdraw", "--lost", "n3", "--config", config)).exit_code == 2
+    assert len((await registry.look()).charters) == 1
+
+    result = await eco("recover", "--withdraw", "--config", config)
+
+    assert result.exit_code == 0, result.stderr
+    assert (await registry.look()).charters[-1].verdict is Verdict.BURNS
+    again = await eco("recover", "--withdraw", "--config", config)
+    assert (again.exit_code, "no order stands" in again.stderr) == (1, True)

@@ -8,9 +8,9 @@ import pytest
 from msgspec.structs import replace
 
 from eco.core.decision import Memory, Situation
-from eco.core.model import Cluster, Data, Exit, Holding, Join, Member, MemberStatus, Stopped
+from eco.core.model import Cluster, Data, Exit, Holding, Join, Loss, Member, MemberStatus, Stopped
 from eco.core.sight import Known, Unknown
-from eco.core.steps import Burn, Freeze, Hold, Release, Restore, SetAside, Start
+from eco.core.steps import Burn, Forfeit, Freeze, Hold, Release, Restore, SetAside, Start, Swap
 from eco.core.survivors import data_sets
 from eco.core.tick import tick
 from eco.core.view import Evidence, View
@@ -19,6 +19,7 @@ from tests.core.scenes import (
     bare,
     burnt,
     founding,
+    made_ready,
     mine,
     nothing,
     reseeded,
@@ -257,3 +258,12 @@ def test_a_database_without_stamp_and_log_is_known_by_its_members(member: str, g
     view = View(alone(replace(nameless, peer_urls={member: (url("b"),)})))
 
     assert [s.generation for s in data_sets(view)] == [generation] * generation
+
+
+@pytest.mark.parametrize(("said", "step"), [(None, Forfeit), (Loss(50, 40, ""), Forfeit), (Loss(45, 35, ""), Swap)])
+def test_what_is_made_ready_again_has_to_hold_what_the_charter_promises(said: Loss | None, step: type) -> None:
+    side, whole = made_ready()
+    less = replace(whole, index=45, revision=35, dropped="entries 46 to 50 are dropped")
+    charters = (founding(), replace(reseeded(2, "a", side.incarnation), loss=said))
+
+    assert isinstance(settled(alone(mine(pledge=2, side=side, restored=less), charters=charters)).step, step)

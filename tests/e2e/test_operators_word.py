@@ -231,3 +231,37 @@ def test_a_database_without_stamp_and_log_is_gone_on_from(new_fleet: Callable[..
     assert "would begin from the log of c" in given.stdout
     fleet.healthy(90)
     assert len(a.etcd.everything("newer")) == 1
+
+
+def test_nothing_is_ordered_while_a_quorum_serves_without_its_agents(new_fleet: Callable[..., Fleet]) -> None:
+    fleet = new_fleet(extra=QUICK).born()
+    eventually(lambda: snapshots(fleet), WAITS, "the first snapshot")
+    for node in fleet.nodes.values():
+        node.kill_agent(stay_down=True)
+    name = max(fleet.store.rglob("*.db.zst")).name
+
+    refused = recover(fleet.nodes["a"], "--from", name, "--accept-data-loss", "--yes")
+
+    assert (refused.returncode, orders(fleet)) == (1, [])
+    assert "may be a quorum that serves" in refused.stderr
+    revive(list(fleet.nodes.values()))
+    fleet.healthy(WAITS)
+
+
+def test_an_order_that_is_withdrawn_costs_nothing(new_fleet: Callable[..., Fleet]) -> None:
+    fleet = new_fleet(extra=QUICK).born()
+    eventually(lambda: snapshots(fleet), WAITS, "the first snapshot")
+    a, b, c = fleet.nodes.values()
+    a.etcd.put("newer", "than the snapshot")
+    power_off([b, c])
+    a.shows("WAITING_FOR_QUORUM", WAITS)
+    name = max(fleet.store.rglob("*.db.zst")).name
+    assert recover(a, "--from", name, "--accept-data-loss", "--yes", "--no-follow").returncode == 0
+    a.shows("FROZEN", WAITS)
+
+    withdrawn = recover(a, "--withdraw")
+
+    assert withdrawn.returncode == 0, withdrawn.stderr
+    revive([b, c])
+    fleet.healthy(90)
+    assert (len(fleet.founded()), len(a.etcd.everything("newer"))) == (1, 1)

@@ -2,14 +2,18 @@
 
 from __future__ import annotations
 
+import shutil
 import subprocess
+import sys
 from typing import TYPE_CHECKING
 
 import pytest
 
 from tests.e2e.harness import fingerprint
+from tests.e2e.patience import eventually
 from tests.e2e.plain import PlainEtcd, ports_of
 from tests.e2e.processes import etcd_binary
+from tests.e2e.recovery import power_off, revive
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -65,3 +69,37 @@ def test_backups_of_the_original_that_are_all_corrupt_are_no_reason_to_begin_emp
     fleet["a"].explains("snapshot|backup", BIRTH)
     assert not any(node.etcd_pid() for node in fleet.nodes.values())
     assert fleet.charters() == []
+
+
+def test_a_backup_that_is_restored_on_every_node_makes_one_cluster(
+    new_fleet: Callable[..., Fleet], tmp_path: Path
+) -> None:
+    fleet = new_fleet()
+    etcd = PlainEtcd("old", fleet.fresh_address(), tmp_path / "old")
+    etcd.start()
+    etcd.wait()
+    back_up(etcd, fleet.store, 20)
+    etcd.end()
+    a, *others = nodes = list(fleet.nodes.values())
+    for node in nodes:
+        flags = (
+            "--to",
+            str(node.data),
+            "--name",
+            node.name,
+            "--peer-url",
+            node.url(2380),
+            "--config",
+            str(node.config),
+        )
+        subprocess.run([sys.executable, "-P", "-m", "eco.cli", "snapshot", "restore", "--newest", *flags], check=True)
+
+    fleet.start()
+
+    eventually(lambda: all("keep that of one node" in node.because for node in nodes), BIRTH, "all say what to do")
+    power_off(others)
+    for node in others:
+        shutil.rmtree(node.data)
+    revive(others)
+    fleet.healthy(2 * BIRTH)
+    assert len(a.etcd.everything("original/")) == 20

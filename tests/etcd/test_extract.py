@@ -740,6 +740,16 @@ async def test_no_entry_is_dropped_because_a_program_or_a_machine_fails(program:
     assert extracted.how is How.WHOLE
 
 
+async def test_no_entry_is_dropped_because_the_disk_is_full_for_a_moment(bench: Bench) -> None:
+    """It takes no last words then; and it has room again when etcd is tried on an empty directory."""
+    member = await killed(bench, 3, UNWRITTEN)
+    program = f'case "$*" in */control*) exec {bench.binaries.etcd} "$@";; esac; exit 1'
+    bench.binaries = replace(bench.binaries, etcd=script(bench.home / "mute", program))
+
+    with pytest.raises(Unavailable, match="left no word"):
+        await bench.extract(member)
+
+
 async def test_a_database_that_a_leader_sent_counts_though_it_is_not_yet_in_its_place(bench: Bench) -> None:
     member = await killed(bench, 20, UNWRITTEN)
     sent = await bench.extract(member)

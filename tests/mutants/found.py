@@ -433,8 +433,8 @@ FOUND = (
     mutant(
         "found: nobody says that a disk holds the data of another",
         "eco/core/claims.py",
-        "return strange and holding.is_something",
-        "return False",
+        "if not (strange and holding.is_something):",
+        "if True:",
         "tests/core/test_recovery_disks.py::test_a_voter_whose_disk_holds_the_data_of_another_is_awaited_by_that_name",
     ),
     mutant(
@@ -652,7 +652,7 @@ FOUND = (
     mutant(
         "found: a log is dropped for an old database of its own",
         "eco/agent/restoring.py",
-        "if own.kept_index >= own.last_index:",
+        "if own.kept_index >= own.last_index or job.spares == ():",
         "if True:",
         "tests/agent/test_agent_restoring_for_real.py::test_a_log_whose_database_is_too_old_or_unreadable_goes_on_from_a_snapshot",
     ),
@@ -931,5 +931,33 @@ FOUND = (
         "disk = replace(disk, cluster_id=self._cluster_of(disk.peer_urls))",
         "pass",
         "tests/core/test_recovery_disks.py",
+    ),
+    mutant(
+        "found: an end without a word is blamed on the data",
+        "eco/etcd/replay.py",
+        "words.startswith(UNEXPLAINED)",
+        "False",
+        "tests/etcd/test_extract.py::test_no_entry_is_dropped_because_the_disk_is_full_for_a_moment",
+    ),
+    mutant(
+        "found: what a spare has cleared away is gone on from",
+        "eco/agent/restoring.py",
+        "or await self._sound(job, member, place)",
+        "or own",
+        "tests/agent/test_agent_restoring_for_real.py::test_what_a_log_gives_in_part_outlasts_a_snapshot_that_gives_no_more",
+    ),
+    mutant(
+        "found: less than the charter promises is swapped in",
+        "eco/core/survivors.py",
+        "return charter.loss is None or restored.index < charter.loss.index",
+        "return False",
+        "tests/core/test_recovery_disks.py",
+    ),
+    mutant(
+        "found: who is asked to leave takes the quorum along",
+        "eco/core/stopping.py",
+        " and not _indispensable(view):",
+        ":",
+        "tests/sim/test_ordinary_life.py::test_who_is_asked_to_leave_stays_while_the_others_need_it",
     ),
 )

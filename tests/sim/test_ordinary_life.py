@@ -358,3 +358,22 @@ def test_members_that_have_moved_and_confirm_no_read_in_time_recover_without_los
         await stage.until(healthy("ab"), WELL, "both serve")
 
     assert generations(told("ab", story)) == [1, 2]
+
+
+def test_who_is_asked_to_leave_stays_while_the_others_need_it() -> None:
+    async def story(stage: Stage) -> None:
+        leaver, off = followers(stage)
+        leaver.supervised = False
+        off.lose_power()
+        await stage.for_seconds(15)
+        assert leaver.agent is not None
+
+        leaver.agent.call(leaver.agent.loop.ask_to_leave)
+
+        await stage.for_seconds(LONG)
+        assert serving(stage)
+        off.power_on()
+        await stage.until(lambda _: leaver.agent is None, WELL, "it has left")
+        assert serving(stage)
+
+    told("abc", story)

@@ -204,10 +204,22 @@ class S3UnderFaults:
 
     async def test_what_an_old_list_lacks_cannot_be_created_again(self, store: Store, proxy: Proxy) -> None:
         assert await store.create("charters/1", b"mine")
-        proxy.faults.append(Fault("GET", 200, body="<ListBucketResult/>", about="list-type=2"))
+        empty = "<ListBucketResult><IsTruncated>false</IsTruncated></ListBucketResult>"
+        proxy.faults.append(Fault("GET", 200, body=empty, about="list-type=2"))
         assert await store.list("charters/") == ()
         assert not await store.create("charters/1", b"another")
         assert await store.list("charters/") == ("charters/1",)
+
+    async def test_a_proxys_page_is_neither_a_list_nor_an_object_nor_a_receipt(
+        self, store: Store, proxy: Proxy
+    ) -> None:
+        assert await store.create("key", b"mine")
+        asked = (("GET", store.list("")), ("GET", store.read("key")), ("PUT", store.create("key", b"another")))
+        for method, question in asked:
+            proxy.faults += [Fault(method, 200, body="<html><body>maintenance</body></html>")] * 9
+            with pytest.raises(Unavailable, match="is not S3"):
+                await question
+            proxy.faults.clear()
 
     async def test_a_slow_server_is_waited_for_and_one_that_is_silent_is_not(
         self, place: Place, store: Store, proxy: Proxy

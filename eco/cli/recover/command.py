@@ -45,6 +45,7 @@ def recover(  # noqa: PLR0913 -- each is an option
             "--birth-without", metavar="NODE", help="It holds no data: found the first generation without it."
         ),
     ] = None,
+    withdraw: Annotated[bool, typer.Option("--withdraw", help="Take back the orders that stand.")] = False,
     yes: Annotated[bool, typer.Option("--yes", "-y", help="Give the order without asking for confirmation.")] = False,
     dry_run: Annotated[bool, typer.Option("--dry-run", help="Only show: never ask, never order.")] = False,
     no_follow: Annotated[bool, typer.Option("--no-follow", help="Do not watch until the cluster serves.")] = False,
@@ -60,7 +61,7 @@ def recover(  # noqa: PLR0913 -- each is an option
     An order ends as soon as a quorum serves: it takes no cluster back that works.
 
     [bold]Exit codes[/bold]
-    0  shown; or ordered, and the new generation serves
+    0  shown; withdrawn; or ordered, and the new generation serves
     1  refused, or it failed: standard error says why
     3  shown only: the order was not confirmed
 
@@ -68,8 +69,12 @@ def recover(  # noqa: PLR0913 -- each is an option
     eco recover
     eco recover --lost n2 --lost n3
     eco recover --lost n2 --yes --output json
+    eco recover --withdraw
     """
     wish = ordering.Wish(tuple(lost or ()), tuple(birth_without or ()), snapshot, accept_data_loss)
+    if withdraw:
+        _take_back(wish, config, output, dry_run=dry_run)
+        return
     loaded = configuration(config)
     o = finished(_look(loaded))
     seen, request, refusal = consider(o, wish, loaded.policy)
@@ -102,6 +107,20 @@ def consider(o: Observation, wish: ordering.Wish, policy: Policy) -> tuple[Prosp
     except Refused as refusal:
         return prospect(o, policy), None, str(refusal)
     return prospect(o, policy, ordering.as_order(request) if wish else None), request, ""
+
+
+def _take_back(wish: ordering.Wish, config: ConfigOption, output: Output, *, dry_run: bool) -> None:
+    """It gives nothing up, so nothing has to be confirmed."""
+    if wish:
+        raise typer.BadParameter("an order is either given or taken back", param_hint="--withdraw")
+    number, orders = finished(_withdraw(configuration(config), dry_run=dry_run))
+    if output is Output.JSON:
+        say_json({"number": number, "orders": [plain(order) for order in orders], "withdrawn": not dry_run})
+        return
+    for order in orders:
+        say(f"{picture.described(order)}.")
+    done = "would be" if dry_run else "is"
+    say(f"That {done} withdrawn, and number {number} burnt: the agents go by what they can prove.")
 
 
 def _basis(o: Observation, wish: ordering.Wish) -> object:
@@ -153,6 +172,15 @@ async def _give(request: RecoverRequest, config: Config) -> tuple[Order, str]:
         return await ordering.give(request, config, registry)
 
 
+async def _withdraw(config: Config, *, dry_run: bool) -> tuple[int, tuple[Order, ...]]:
+    async with _opened(config) as (registry, snapshots):
+        o = await facts.look(config, registry, snapshots)
+        number = ordering.withdrawn(o)
+        if not dry_run:
+            await ordering.withdraw(number, config, registry)
+        return number, View(o).orders
+
+
 def _follow(config: Config, number: int, o: Observation) -> None:
     """Until this generation serves; ends the command with what came of it."""
     if not facts.answered(o):
@@ -162,7 +190,7 @@ def _follow(config: Config, number: int, o: Observation) -> None:
     try:
         served = finished(_until_served(config, number, o))
     except KeyboardInterrupt:
-        warn("eco: the order stands; `eco status --watch` shows what becomes of it")
+        warn("eco: the order stands; `eco status --watch` shows what becomes of it, `eco recover --withdraw` ends it")
         return
     if not served:
         warn(f"eco: number {number} was burnt, and the order with it: look again with `eco recover`")

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import getpass
+import secrets
 from datetime import UTC, datetime
 from typing import TYPE_CHECKING
 
@@ -12,6 +13,8 @@ from eco.cli.asking import post
 from eco.cli.recover.prospect import blindness, forgotten, frozen_view, newest_held, serving
 from eco.cli.snapshot.choosing import named
 from eco.core import survivors
+from eco.core.model import Verdict
+from eco.core.quorum import majority
 from eco.core.seeding import listed
 from eco.core.sight import Known, Unknown
 from eco.core.view import LOST, Evidence, View
@@ -46,6 +49,9 @@ def request(o: Observation, wish: Wish) -> RecoverRequest:
         raise Refused(
             f"generation {newest_held(view)} serves, through {listed(list(through))}: a recovery would only harm"
         )
+    if unwatched := _unwatched(view):
+        serves = f"etcd answers on {listed(unwatched)}, where no agent does, and that may be a quorum that serves"
+        raise Refused(f"{serves}: start the agents there, or stop etcd")
     lacks = forgotten(view)
     if lacks and wish:
         raise Refused(f"{lacks}: it is given back first, by `eco recover --yes` without another flag")
@@ -67,6 +73,17 @@ def request(o: Observation, wish: Wish) -> RecoverRequest:
         accept_data_loss=wish.accept_data_loss,
         by=_person(),
     )
+
+
+def _unwatched(view: View) -> list[str]:
+    """A majority of voters whose etcd runs without an agent; else nobody. No agent would see it serve, and call the
+    order void: it would count in the next outage."""
+    told = {name for name, report in view.reports.items() if report.situation}
+    running = {name for name, probe in view.o.probes.items() if probe == Known(True)} - told
+    for voters in view.voter_sets:
+        if len(names := sorted(running & {v.name for v in voters})) >= majority(len(voters)):
+            return names
+    return []
 
 
 def _number(view: View) -> int:
@@ -92,6 +109,27 @@ async def give(request: RecoverRequest, config: Config, registry: Registry) -> t
         return order, f"it was written without this node's agent ({fault}); each agent journals it when it reads it"
     outcome = parse(RecoverOutcome, response.body, "the agent's answer")
     return outcome.order, "this node's agent has written it, and its journal says so"
+
+
+def withdrawn(o: Observation) -> int:
+    """The number that is to be burnt, so that the orders for it count no more. Raises `Refused`."""
+    view = View(o)
+    if isinstance(o.registry, Unknown):
+        raise Refused(f"nothing can be withdrawn: the registry is not known: {o.registry.because}")
+    if not view.orders:
+        raise Refused("no order stands: there is nothing to withdraw")
+    if view.charter is None or forgotten(view) or _number(view) != view.next_number:
+        lacks = "the registry has no charter of the newest generation"
+        raise Refused(f"{lacks}, and no number is burnt before it has: give another order in the place of this one")
+    return view.next_number
+
+
+async def withdraw(number: int, config: Config, registry: Registry) -> None:
+    """Burn the number. Raises `Refused` when a founder was faster, and `Unavailable`."""
+    said = f"{_person() or 'a person'} on {config.provider.me} has withdrawn the orders for it"
+    charter = await registry.burn(number, evidence=said, nonce=secrets.token_hex(8))
+    if charter.verdict is Verdict.FOUNDS:
+        raise Refused(f"it is too late: {charter.by} has founded generation {number} ({charter.evidence})")
 
 
 def _lost(view: View, name: str) -> set[tuple[str, str]]:
