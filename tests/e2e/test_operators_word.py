@@ -14,7 +14,18 @@ import pytest
 from eco.core.claims import RELAPSES
 from tests.e2e.gateway import NoAnswerError
 from tests.e2e.patience import eventually, throughout
-from tests.e2e.recovery import QUICK, check_loss, damage, destroy, others, power_off, recovered, revive, snapshots
+from tests.e2e.recovery import (
+    QUICK,
+    check_loss,
+    damage,
+    destroy,
+    others,
+    power_off,
+    recovered,
+    revive,
+    snapshots,
+    spoil_snapshot,
+)
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -265,3 +276,28 @@ def test_an_order_that_is_withdrawn_costs_nothing(new_fleet: Callable[..., Fleet
     revive([b, c])
     fleet.healthy(90)
     assert (len(fleet.founded()), len(a.etcd.everything("newer"))) == (1, 1)
+
+
+def test_a_snapshot_that_was_mended_is_restored_after_the_restart_that_is_asked_for(
+    new_fleet: Callable[..., Fleet],
+) -> None:
+    fleet = new_fleet(extra=QUICK)
+    nodes = list(fleet.nodes.values())
+    fleet.start()
+    fleet.healthy(60)
+    nodes[0].etcd.put("kept", "by the snapshot")
+    nodes[0].ask("snapshot")
+    destroy(nodes)
+    sound = {file: file.read_bytes() for file in snapshots(fleet)}
+    for file in sound:
+        spoil_snapshot(file)
+    revive(nodes)
+    eventually(lambda: "restart eco on every node" in nodes[0].because, 3 * WAITS, "the advice", explain=fleet.picture)
+
+    for file, content in sound.items():
+        file.write_bytes(content)
+    power_off(nodes)
+    revive(nodes)
+
+    fleet.healthy(90)
+    assert len(nodes[0].etcd.everything("kept")) == 1

@@ -371,9 +371,9 @@ def test_who_is_asked_to_leave_stays_while_the_others_need_it() -> None:
         leaver.agent.call(leaver.agent.loop.ask_to_leave)
 
         await stage.for_seconds(LONG)
-        assert serving(stage)
+        assert "without me there is no quorum" in stage.scene()
         off.power_on()
         await stage.until(lambda _: leaver.agent is None, WELL, "it has left")
-        assert serving(stage)
+        assert leaver not in (leader(stage), *followers(stage))
 
     told("abc", story)
