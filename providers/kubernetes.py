@@ -223,6 +223,9 @@ class StatefulSet:
             except (Unavailable, Refused, Corrupt) as trouble:
                 self._group = self._without_api(place, str(trouble))
                 self._good_until = now + RETRY
+            except asyncio.CancelledError:
+                self._good_until = now
+                raise
             self._tell(self._group.partial)
             self._changed = self._changed if self._group == before else now
         self._pace = EAGER if now - self._changed < UNREST else 1.0

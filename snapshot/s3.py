@@ -87,8 +87,10 @@ _MARKS = {
     "list_object_versions": ("IsTruncated",),
     "get_object": ("ContentRange", "ETag"),
     "put_object": ("ETag",),
+    "create_multipart_upload": ("UploadId",),
 }
-"""One of these is in every success of S3, and none in the page that a proxy shows with status 200."""
+"""One of these is in every success of S3. The page that a proxy shows with status 200 may have an ETag, too: who
+has created a record reads it before anything rests on that."""
 
 _KEYS = (
     *("bucket", "prefix", "region", "endpoint", "path-style", "ca-file", "checksum"),
@@ -402,7 +404,8 @@ class S3Store:
         key = self._bucket.key if operation in _WRITING else {}
         how = {"deadline": self.deadline, **encryption, **key, **request}
         answer = await self._s3.ask(operation, *expected, **how, Bucket=self._bucket.name)
-        if operation in _MARKS and not _code(answer) and answer.keys().isdisjoint(_MARKS[operation]):
+        unmarked = operation in _MARKS and not _code(answer) and answer.keys().isdisjoint(_MARKS[operation])
+        if unmarked or answer.get("ContentType", "").startswith("text/html"):
             raise Unavailable(f"what answers {operation} for {self._bucket.where} is not S3: is a proxy in between?")
         return answer
 

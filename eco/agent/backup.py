@@ -433,7 +433,7 @@ class Backups:
     @property
     def fails(self) -> bool:
         """Another had better take them."""
-        barred = self._abroad or (self._last is not None and self._last.unshared)
+        barred = self._abroad or (self._last is not None and (self._last.unshared or self._last.disk is None))
         return barred or (self._failures >= TIRED and self._failed_lately)
 
     @property

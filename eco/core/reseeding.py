@@ -331,6 +331,8 @@ def chartered(view: View) -> Step | None:
     side = disk.stamp.side if disk else None
     if disk is None or side is None or side.forfeited or isinstance(view.o.process, Running):
         return None
+    if disk.restored is not None and falls_short(view):
+        return Forfeit(side.number, f"generation {side.number} cannot be made whole again: {disk.restored.dropped}")
     if side.swapping and disk.restored is not None:
         return Swap(side.number, f"finish the swap to generation {side.number}")
     charter = view.charter
@@ -338,8 +340,6 @@ def chartered(view: View) -> Step | None:
         wait = f"the swap to generation {side.number} has begun, and what was made ready for it is damaged"
         return Hold(f"{wait}; awaiting its charter from the registry") if side.swapping else None
     if disk.restored is not None and disk.restored.number == side.number:
-        if falls_short(view):
-            return Forfeit(side.number, f"generation {side.number} cannot be made whole again: {disk.restored.dropped}")
         return Swap(side.number, f"charter {side.number} founds the generation that I have made ready: put it in place")
     return _again(view, disk, side)
 

@@ -37,11 +37,11 @@ NEW = "this node is new, or has lost its data"
 
 
 def leaving(view: View, memory: Memory, policy: Policy) -> str:
-    """Scale-in, termination, or `eco leave`; but not before a recovery that may need what I hold, for a while."""
+    """Scale-in, termination, or `eco leave`; but not before a recovery that may need what I hold, if it can wait."""
     intent = view.o.intent
     asked = min((at for at in (intent.leaving_since, intent.stopping_since) if at is not None), default=view.o.now)
     bound = frozen(view, memory, policy) or recovery.chartered(view) is not None or _survives(view, memory, policy)
-    if bound and view.o.now - asked < policy.leave_patience:
+    if bound and (intent.stopping_since is None or view.o.now - asked < policy.leave_patience):
         return ""
     if view.o.intent.leaving_since is not None:
         return "asked to leave"
@@ -211,9 +211,9 @@ def _one_of_several(view: View, memory: Memory, policy: Policy) -> str:
     disk = view.disk
     if disk is None or disk.stamp.started or view.charter is not None or set(disk.peer_urls) != {disk.member_id}:
         return ""
-    others = [
-        n for n, r in view.reports.items() if r.holding.is_something and r.cluster_id not in ("", disk.cluster_id)
-    ]
+    holders = (r for r in view.reports.values() if r.holding.is_something)
+    # With the same flags all get the same ids.
+    others = [r.name for r in holders if r.cluster_id not in ("", disk.cluster_id) or r.member_id == disk.member_id]
     if others:
         way_out = f"keep that of one node, and on every other one stop eco and {BEGIN_ANEW}"
         return f"my data is a cluster of its own, and {listed(sorted(others))} holds another: {way_out}"

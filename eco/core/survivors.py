@@ -379,6 +379,6 @@ def falls_short(view: View) -> bool:
     """Whether what I have made ready once more, for a generation that is founded, lacks what its charter promises.
     Other disks may have that."""
     restored, charter = view.disk.restored if view.disk is not None else None, view.charter
-    if restored is None or charter is None or not restored.dropped or (view.disk and view.disk.stamp.swapping):
+    if restored is None or charter is None or not restored.dropped or charter.cluster_id != restored.cluster_id:
         return False
     return charter.loss is None or restored.index < charter.loss.index

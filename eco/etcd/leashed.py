@@ -27,7 +27,8 @@ if TYPE_CHECKING:
     from eco.core.model import Exit
 
 _REAPED = 10.0
-_LAST_WORDS = 64 << 10
+_LAST_WORDS = 4 << 20
+"""Bytes. Go says what it dies of first, and then the stack of every goroutine: 54 KB of an etcd that is idle."""
 _SIGNALLED = 128
 _MACHINE = re.compile(
     r"""out\ of\ memory | cannot\ (allocate|reserve)\b.*\bmemory | failed\ to\ reserve\ page\ summary\ memory

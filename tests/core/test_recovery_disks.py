@@ -261,8 +261,12 @@ def test_a_database_without_stamp_and_log_is_known_by_its_members(member: str, g
 
 
 @pytest.mark.parametrize(("said", "step"), [(None, Forfeit), (Loss(50, 40, ""), Forfeit), (Loss(45, 35, ""), Swap)])
-def test_what_is_made_ready_again_has_to_hold_what_the_charter_promises(said: Loss | None, step: type) -> None:
+@pytest.mark.parametrize("swapping", [False, True])
+def test_what_is_made_ready_again_has_to_hold_what_the_charter_promises(
+    said: Loss | None, step: type, *, swapping: bool
+) -> None:
     side, whole = made_ready()
+    side = replace(side, swapping=swapping)
     less = replace(whole, index=45, revision=35, dropped="entries 46 to 50 are dropped")
     charters = (founding(), replace(reseeded(2, "a", side.incarnation), loss=said))
 

@@ -71,8 +71,9 @@ def test_backups_of_the_original_that_are_all_corrupt_are_no_reason_to_begin_emp
     assert fleet.charters() == []
 
 
+@pytest.mark.parametrize("tool", ["eco", "etcdutl"])
 def test_a_backup_that_is_restored_on_every_node_makes_one_cluster(
-    new_fleet: Callable[..., Fleet], tmp_path: Path
+    new_fleet: Callable[..., Fleet], tmp_path: Path, tool: str
 ) -> None:
     fleet = new_fleet()
     etcd = PlainEtcd("old", fleet.fresh_address(), tmp_path / "old")
@@ -81,18 +82,12 @@ def test_a_backup_that_is_restored_on_every_node_makes_one_cluster(
     back_up(etcd, fleet.store, 20)
     etcd.end()
     a, *others = nodes = list(fleet.nodes.values())
+    (backup,) = fleet.store.glob("*.backup")
     for node in nodes:
-        flags = (
-            "--to",
-            str(node.data),
-            "--name",
-            node.name,
-            "--peer-url",
-            node.url(2380),
-            "--config",
-            str(node.config),
-        )
-        subprocess.run([sys.executable, "-P", "-m", "eco.cli", "snapshot", "restore", "--newest", *flags], check=True)
+        ours = [sys.executable, "-P", "-m", "eco.cli", "snapshot", "restore", "--newest", "--config", str(node.config)]
+        ours += ["--name", node.name, "--peer-url", node.url(2380), "--to"]
+        theirs = [str(etcd_binary().with_name("etcdutl")), "snapshot", "restore", str(backup), "--data-dir"]
+        subprocess.run([*(ours if tool == "eco" else theirs), str(node.data)], check=True, capture_output=True)
 
     fleet.start()
 

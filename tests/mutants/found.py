@@ -960,4 +960,18 @@ FOUND = (
         ":",
         "tests/sim/test_ordinary_life.py::test_who_is_asked_to_leave_stays_while_the_others_need_it",
     ),
+    mutant(
+        "found: who is asked to leave never freezes",
+        "eco/core/situation.py",
+        "intent.stopping_since is None or view.o.now - asked",
+        "view.o.now - asked",
+        "tests/sim/test_ordinary_life.py::test_who_stays_for_the_others_takes_part_in_their_recovery",
+    ),
+    mutant(
+        "found: who cannot read its disk keeps the snapshots",
+        "eco/agent/backup.py",
+        " or self._last.disk is None",
+        "",
+        "tests/sim/test_newest_snapshots.py::test_another_takes_the_snapshots_of_who_cannot_read_its_data_directory",
+    ),
 )

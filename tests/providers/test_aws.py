@@ -199,6 +199,7 @@ async def test_a_group_is_what_aws_says(scene: Scene) -> None:
 
     assert [instance.name for instance in group.instances] == names
     assert len({instance.address for instance in group.instances}) == len(names)
+    assert all(instance.zone.startswith(REGION) for instance in group.instances)
     assert (group.desired, group.gone, group.operated) == (3, (), False)
     assert group.identity == f"{ACCOUNT}/{REGION}/{scene.group}"
 

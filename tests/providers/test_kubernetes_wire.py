@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 import subprocess
 from functools import partial
 from pathlib import Path
@@ -105,6 +106,21 @@ async def test_a_word_of_the_watch_makes_the_next_look_ask_anew(api: PlayedApi, 
     assert len((await provider.look()).volumes) == 3
     api.events.put({"type": "ADDED", "object": claim("data-etcd-3")})
     await until(provider, lambda group: len(group.volumes) == 4)
+
+
+async def test_a_look_that_is_given_up_does_not_make_the_last_one_new(api: PlayedApi, provider: StatefulSet) -> None:
+    await provider.look()
+    api.claims.append("data-etcd-3")
+    api.events.put({"type": "ADDED", "object": claim("data-etcd-3")})
+    async with asyncio.timeout(10):
+        while True:
+            looking = asyncio.create_task(provider.look())
+            await asyncio.sleep(0)
+            if looking.cancel():  # it has begun to ask
+                break
+    await asyncio.wait([looking])
+
+    assert len((await provider.look()).volumes) == 4
 
 
 async def test_where_the_pods_are_is_known_before_the_dns_knows(api: PlayedApi, provider: StatefulSet) -> None:

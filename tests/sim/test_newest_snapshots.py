@@ -6,7 +6,7 @@ import pytest
 
 from eco.core.model import Presence
 from eco.sim.stage import Stage, healthy
-from tests.sim.stories import BORN, LONG, WELL, destroy, founded, isolate, played, told, wipe
+from tests.sim.stories import BORN, LONG, WELL, destroy, followers, founded, isolate, played, told, wipe
 
 
 def saves(stage: Stage) -> bool:
@@ -113,3 +113,18 @@ def test_a_slow_listing_does_not_pass_over_the_last_snapshot_of_a_silent_machine
         assert stage.judge.charters[2].source not in before
 
     told("abc", story, loses=True)
+
+
+def test_another_takes_the_snapshots_of_who_cannot_read_its_data_directory() -> None:
+    async def story(stage: Stage) -> None:
+        await stage.for_seconds(LONG)
+        owner = followers(stage)[0]
+        owner.volume.trouble = "permission denied"
+        await stage.for_seconds(30)
+        before = set(stage.snapshots)
+
+        await stage.until(lambda _: bool(set(stage.snapshots) - before), LONG, "the next snapshot")
+
+        owner.volume.mend()
+
+    told("abc", story, snapshots_every=60)

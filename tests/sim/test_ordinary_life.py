@@ -24,6 +24,7 @@ from tests.sim.stories import (
     played,
     serving,
     told,
+    wipe,
 )
 
 if TYPE_CHECKING:
@@ -375,5 +376,22 @@ def test_who_is_asked_to_leave_stays_while_the_others_need_it() -> None:
         off.power_on()
         await stage.until(lambda _: leaver.agent is None, WELL, "it has left")
         assert leaver not in (leader(stage), *followers(stage))
+
+    told("abc", story)
+
+
+def test_who_stays_for_the_others_takes_part_in_their_recovery() -> None:
+    async def story(stage: Stage) -> None:
+        (leaver, off), first = followers(stage), leader(stage)
+        off.lose_power()
+        await stage.for_seconds(15)
+        assert leaver.agent is not None
+        leaver.agent.call(leaver.agent.loop.ask_to_leave)
+        await stage.for_seconds(LONG)
+
+        wipe(first)
+        wipe(off)
+
+        await stage.until(founded(2), WELL, "it founds")
 
     told("abc", story)
