@@ -203,8 +203,9 @@ class Loop:
             log.warning("The group is to have no instance any more: stopping in order, for good.")
             self.dismissed = True
             self._stop()
-        if isinstance(ticked.decision.step, Hold):
+        if not isinstance(ticked.decision.step, Start):  # which waits for no disk; any other may fail for long
             self.cautions.keep(self.memory.cautions, o)
+        if isinstance(ticked.decision.step, Hold):
             self.journal.waited(ticked, o, self.world.wall())
             self._failures = 0
             return False

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING
 from msgspec.structs import replace
 
 from eco.core import forgetting
-from eco.core.decision import Cautions
+from eco.core.decision import CHARTER, Cautions
 from eco.core.model import MEMBER, Data, DataSet, Holding, Running
 from eco.core.situation import disowned
 
@@ -40,7 +40,7 @@ def cautioned(view: View, memory: Memory, policy: Policy) -> Cautions:
 
 def _stored(view: View, told: Cautions) -> str:
     if view.charter is not None:
-        return f"the charter of generation {view.charter.number}"
+        return f"{CHARTER} {view.charter.number}"
     return told.stored or ("snapshots" if view.registry is not None and view.registry.snapshots else "")
 
 

@@ -49,6 +49,10 @@ class Lack(Struct, frozen=True):
     most: bool = False
 
 
+CHARTER = "the charter of generation"
+"""How `Cautions.stored` begins where the store was seen to have one."""
+
+
 class Cautions(Struct, frozen=True):
     """What was told against going on by a source that may fall silent. It rests on no clock, and outlasts a reboot."""
 

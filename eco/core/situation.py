@@ -12,7 +12,7 @@ from eco.core import reseeding as recovery
 from eco.core import setback
 from eco.core.apart import BARE
 from eco.core.claims import UNLISTED, leaderless, other_data
-from eco.core.decision import Memory
+from eco.core.decision import CHARTER, Memory
 from eco.core.forgetting import outvoted
 from eco.core.model import Data, Exit, Holding, Medium, Presence, Running, Stopped, Verdict
 from eco.core.seeding import listed, may_have_served, obstacle_to_birth
@@ -227,8 +227,15 @@ def _one_of_several(view: View, memory: Memory, policy: Policy) -> str:
 
 def _recalled(view: View, memory: Memory) -> str:
     """Only the records tell that a disk was set back, and a store that fails does not take back what they have told."""
-    told = memory.cautions.outdone or memory.cautions.outvoted
+    told = memory.cautions.outdone or memory.cautions.outvoted or _unclaimed(view, memory)
     return f"awaiting the records in the store ({FORGET}), by which {told}" if told and view.charter is None else ""
+
+
+def _unclaimed(view: View, memory: Memory) -> str:
+    """Plain data is nobody's in a store that is not mounted, and may be another member's by the records."""
+    plain = view.disk is not None and not (view.disk.stamp.started or view.disk.stamp.generation)
+    charter = memory.cautions.stored.startswith(CHARTER)
+    return "a cluster was founded, and my data may be another's" if plain and charter else ""
 
 
 def _outdated(view: View, memory: Memory) -> str:

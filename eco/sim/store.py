@@ -26,7 +26,8 @@ class Objects:
 
     `cut` cannot reach it, `denied` may not use it; `down` says what is wrong with all of it. Of `shaky` creates, a
     third never happens, a third happens late, and of a third the answer is lost, and other questions get none as often;
-    of `mute` creates the answer is always lost. Keys in `corrupt` read as nonsense.
+    of `mute` creates the answer is always lost. Keys in `corrupt` read as nonsense. In one that is `full`
+    nothing is created.
     """
 
     rng: random.Random
@@ -37,6 +38,7 @@ class Objects:
     cut: set[str] = field(default_factory=set)
     denied: set[str] = field(default_factory=set)
     down: str = ""
+    full: bool = False
     shaky: float = 0.0
     mute: bool = False
     delay: tuple[float, float] = (0.002, 0.03)
@@ -67,7 +69,7 @@ class Objects:
 
     def recover(self) -> None:
         """It is well."""
-        self.down, self.shaky, self.mute, self.delay = "", 0.0, False, (0.002, 0.03)
+        self.down, self.full, self.shaky, self.mute, self.delay = "", False, 0.0, False, (0.002, 0.03)
 
     def heal(self) -> None:
         """All is well, but for what is corrupt."""
@@ -94,6 +96,8 @@ class StageStore:
         """As `Store.create`."""
         await self._reach()
         objects = self._objects
+        if objects.full:
+            raise Unavailable("no space left on device")
         fate = objects.rng.random() / objects.shaky if objects.shaky else 1.0
         if fate < 1 / 3:
             raise Unavailable("the request was lost")

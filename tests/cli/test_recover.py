@@ -349,3 +349,10 @@ async def test_an_order_is_taken_back(eco: Eco, config: Path, registry: Registry
     assert (await registry.look()).charters[-1].verdict is Verdict.BURNS
     again = await eco("recover", "--withdraw", "--config", config)
     assert (again.exit_code, "no order stands" in again.stderr) == (1, True)
+
+
+async def test_an_empty_name_of_a_snapshot_orders_nothing(eco: Eco, config: Path, registry: Registry) -> None:
+    result = await eco("recover", "--from", "", "--accept-data-loss", "--yes", "--config", config)
+
+    assert result.exit_code == 2
+    assert not await ordered(registry)

@@ -194,6 +194,14 @@ def test_a_holder_of_the_best_data_that_is_not_listed_is_in_the_way() -> None:
     assert seen.obstacle.startswith("c holds the best data; it answers, and the provider does not list it")
 
 
+def test_a_holder_of_the_best_data_whose_disk_is_full_is_in_the_way() -> None:
+    a, b = (report(name, holding=Holding.EMPTY, incarnation="new") for name in "ab")
+
+    seen, _ = considered(look(a=a, b=b, c=report("c", unable="free some space")))
+
+    assert seen.obstacle == "c holds the best data, and has trouble: free some space"
+
+
 def test_every_set_that_may_be_in_force_is_shown() -> None:
     grown = (*VOTERS, Voter("d", "4", ("http://d:2380",), "id", "d"))
     o = look(a=report("a"))

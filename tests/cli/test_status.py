@@ -159,6 +159,15 @@ async def test_two_clusters_are_called_two_clusters(eco: Eco, trio: list[FakeAge
     assert "2 different clusters: c1, c2" in " ".join(result.stdout.split())
 
 
+async def test_a_copy_that_serves_beside_its_original_is_not_called_healthy(eco: Eco, trio: list[FakeAgent]) -> None:
+    trio[2].document |= {"member_id": trio[0].document["member_id"]}
+
+    result = await eco("status", "--endpoints", where(trio))
+
+    assert result.exit_code == 1
+    assert "several nodes serve as member" in " ".join(result.stdout.split())
+
+
 async def test_what_the_newest_founding_may_have_lost_is_said_once(eco: Eco, trio: list[FakeAgent]) -> None:
     for agent in trio:
         agent.document |= {"lost": {"index": 3, "revision": 9, "says": "writes after revision 9 may be lost"}}

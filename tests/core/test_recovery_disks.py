@@ -7,8 +7,8 @@ from typing import TYPE_CHECKING, Any
 import pytest
 from msgspec.structs import replace
 
-from eco.core.decision import Memory, Situation
-from eco.core.model import Cluster, Data, Exit, Holding, Join, Loss, Member, MemberStatus, Stopped
+from eco.core.decision import CHARTER, Cautions, Memory, Situation
+from eco.core.model import Cluster, Data, Exit, Holding, Join, Loss, Member, MemberStatus, RegistryView, Stopped
 from eco.core.sight import Known, Unknown
 from eco.core.steps import Burn, Forfeit, Freeze, Hold, Release, Restore, SetAside, Start, Swap
 from eco.core.survivors import data_sets
@@ -271,3 +271,14 @@ def test_what_is_made_ready_again_has_to_hold_what_the_charter_promises(
     charters = (founding(), replace(reseeded(2, "a", side.incarnation), loss=said))
 
     assert isinstance(settled(alone(mine(pledge=2, side=side, restored=less), charters=charters)).step, step)
+
+
+def test_plain_data_is_not_started_beside_a_store_that_has_lost_the_charter_that_was_seen() -> None:
+    """It is a copy of another member's, and only the records told so."""
+    copy = replace(mine(), stamp=bare().stamp, stamped=False, member_id="mb")
+    o = scene(copy, {}, registry=Known(RegistryView()))
+
+    assert isinstance(tick(Memory(), o, POLICY).step, Start)
+    held = tick(Memory(cautions=Cautions(stored=f"{CHARTER} 1")), o, POLICY).step
+    assert isinstance(held, Hold)
+    assert "awaiting the records in the store" in held.because

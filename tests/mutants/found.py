@@ -974,4 +974,18 @@ FOUND = (
         "",
         "tests/sim/test_newest_snapshots.py::test_another_takes_the_snapshots_of_who_cannot_read_its_data_directory",
     ),
+    mutant(
+        "found: cautions are kept only by who waits",
+        "eco/agent/loop.py",
+        "if not isinstance(ticked.decision.step, Start):  # which",
+        "if isinstance(ticked.decision.step, Hold):  # which",
+        "tests/sim/test_sources_that_blink.py::test_a_leader_that_cannot_burn_an_order_remembers_that_it_is_void",
+    ),
+    mutant(
+        "found: a copy is started beside an unmounted store",
+        "eco/core/situation.py",
+        " or _unclaimed(view, memory)",
+        "",
+        "tests/core/test_recovery_disks.py",
+    ),
 )

@@ -8,7 +8,7 @@ import pytest
 
 from eco.agent.cautions import NONE
 from eco.cli.recover.prospect import prospect
-from eco.core.model import Presence
+from eco.core.model import Order, Presence
 from eco.core.policy import Policy
 from eco.errors import Refused
 from eco.sim.stage import Stage, healthy
@@ -24,6 +24,7 @@ from tests.sim.stories import (
     generations,
     holds,
     isolate,
+    leader,
     mount_late,
     played,
     serving,
@@ -529,3 +530,25 @@ def test_a_birth_does_without_who_is_leaving_at_a_persons_word_and_still_awaits_
         await stage.until(healthy("ab"), WELL, "born")
 
     played(stage, story)
+
+
+def test_a_leader_that_cannot_burn_an_order_remembers_that_it_is_void() -> None:
+    async def story(stage: Stage) -> None:
+        await stage.until(lambda _: bool(stage.snapshots), WELL, "backed up")
+        first, others = leader(stage), followers(stage)
+        assert first.agent is not None
+        back = Order(2, 0, stage.draw(), "a person", "", snapshot=max(stage.snapshots), accept_data_loss=True)
+        await first.agent.world.registry.order(back)
+        stage.store.full = True
+        await stage.for_seconds(40)
+
+        off(stage)
+        stage.store.full = False
+        for machine in others:
+            machine.volume.wipe()
+        on(stage, "abc")
+
+        await stage.until(healthy("abc"), WELL, "well")
+        assert generations(stage) == [1, 3]
+
+    told("abc", story)

@@ -28,14 +28,24 @@ from eco.registry import Registry
 from eco.status.asked import RecoverRequest
 
 
+def _named(snapshot: str | None) -> str | None:
+    """Beside `--accept-data-loss`, a variable of the shell that is not set would allow an empty cluster."""
+    if snapshot == "":
+        raise typer.BadParameter("it is empty: `eco snapshot list` has the names")
+    return snapshot
+
+
 def recover(  # noqa: PLR0913 -- each is an option
     *,
     lost: Annotated[
         list[str] | None, typer.Option("--lost", metavar="NODE", help="Its disk will never come back. Repeatable.")
     ] = None,
     snapshot: Annotated[
-        str, typer.Option("--from", metavar="SNAPSHOT", help="Begin from this one, not from the best data.")
-    ] = "",
+        str | None,
+        typer.Option(
+            "--from", metavar="SNAPSHOT", help="Begin from this one, not from the best data.", callback=_named
+        ),
+    ] = None,
     accept_data_loss: Annotated[
         bool, typer.Option("--accept-data-loss", help="Give up what survives; or begin empty where nothing does.")
     ] = False,
@@ -71,7 +81,7 @@ def recover(  # noqa: PLR0913 -- each is an option
     eco recover --lost n2 --yes --output json
     eco recover --withdraw
     """
-    wish = ordering.Wish(tuple(lost or ()), tuple(birth_without or ()), snapshot, accept_data_loss)
+    wish = ordering.Wish(tuple(lost or ()), tuple(birth_without or ()), snapshot or "", accept_data_loss)
     if withdraw:
         _take_back(wish, config, output, dry_run=dry_run)
         return

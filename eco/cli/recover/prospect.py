@@ -119,7 +119,8 @@ def _obstacle(view: View, source: DataSet | Snapshot | None, policy: Policy) -> 
         return obstacle or survivors.no_source(view)
     if isinstance(source, DataSet) and view.presence(source.holder) is None:
         return f"{source.holder} holds the best data; {claims.UNLISTED}"
-    return ""
+    holder = view.reports.get(source.holder) if isinstance(source, DataSet) else None
+    return f"{holder.name} holds the best data, and has trouble: {holder.unable}" if holder and holder.unable else ""
 
 
 def _remembered(view: View) -> Memory:
