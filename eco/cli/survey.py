@@ -192,7 +192,7 @@ def verdict(survey: Survey) -> tuple[bool, str]:
         return False, "unhealthy: no node serves"
     if len(clusters) > 1:
         return False, f"UNHEALTHY: the nodes serve {len(clusters)} different clusters: {', '.join(sorted(clusters))}"
-    members = [answer.member_id for answer in serving if answer.member_id]
+    members = list({answer.name: answer.member_id for answer in serving if answer.member_id}.values())
     if twice := sorted({member for member in members if members.count(member) > 1}):
         return False, f"UNHEALTHY: several nodes serve as member {twice[0]}: one has a copy of another's data"
     if len(leaders) > 1:

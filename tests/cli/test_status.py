@@ -166,6 +166,7 @@ async def test_a_copy_that_serves_beside_its_original_is_not_called_healthy(eco:
 
     assert result.exit_code == 1
     assert "several nodes serve as member" in " ".join(result.stdout.split())
+    assert "several nodes" not in (await eco("status", "--endpoints", where([trio[0], trio[0]]))).stdout
 
 
 async def test_what_the_newest_founding_may_have_lost_is_said_once(eco: Eco, trio: list[FakeAgent]) -> None:
