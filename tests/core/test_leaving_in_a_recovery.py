@@ -23,11 +23,13 @@ def test_a_survivor_that_is_asked_to_leave_founds_first() -> None:
     assert isinstance(taken.step, Restore)
 
 
-def test_it_does_not_stay_for_ever() -> None:
+def test_it_does_not_stay_for_ever_once_it_is_told_to_stop() -> None:
     o = scene(mine(pledge=2), {"b": None, "c": None}, gone=("c",))
+    asked = Intent(leaving_since=NOW - POLICY.leave_patience)
 
-    decision = settled(replace(o, intent=Intent(leaving_since=NOW - POLICY.leave_patience)))
+    decision = settled(replace(o, intent=replace(asked, stopping_since=NOW)))
 
+    assert settled(replace(o, intent=asked)).situation is Situation.FROZEN
     assert decision.situation is Situation.LEAVING
     assert decision.step == Stop(decision.because, then_exit=True, final=True)
 

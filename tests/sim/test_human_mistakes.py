@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING
 
 import pytest
 
+from eco.agent.cautions import NONE
 from eco.core.model import Group, Medium, Order, Origin
 from eco.sim.disk import Volume
 from eco.sim.stage import Provider, Stage, healthy
@@ -411,7 +412,7 @@ def test_a_cluster_that_is_adopted_again_comes_after_its_old_snapshots() -> None
 
         for machine in stage.machines.values():
             machine.lose_power()
-            machine.volume.stamp = None
+            machine.volume.stamp, machine.volume.cautions = None, (None, NONE)
             machine.power_on()
         await stage.for_seconds(200)
         assert generations(stage) == [3]
