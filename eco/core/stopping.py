@@ -245,7 +245,9 @@ def _leave(view: View, memory: Memory, policy: Policy) -> Step:
         return look_after(view, memory, policy) or Hold("I am leaving, but nobody can take over leadership")
     if view.removed:
         return Stop("I have been removed from the cluster", then_exit=final)
-    needed = "; without me there is no quorum until then (to stay, restart eco)" if _indispensable(view) else ""
+    needed = (
+        "; without me there is no quorum until then (to stay, restart eco)" if final and _indispensable(view) else ""
+    )
     return Hold(f"leaving: awaiting my removal by the leader's agent{needed}")
 
 
