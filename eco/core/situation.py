@@ -218,11 +218,9 @@ def _one_of_several(view: View, memory: Memory, policy: Policy) -> str:
         way_out = f"keep that of one node, and on every other one stop eco and {BEGIN_ANEW}"
         return f"my data is a cluster of its own, and {listed(sorted(others))} holds another: {way_out}"
     silent, left = strangers(view), policy.gather_patience - leaderless(view, memory)
-    return (
-        f"awaiting {listed(silent)}, which may hold another cluster, for {left:.0f} s more"
-        if silent and left > 0
-        else ""
-    )
+    if not silent or left <= 0:
+        return ""
+    return f"awaiting {listed(silent)}, which may hold another cluster, for {left:.0f} s more"
 
 
 def _recalled(view: View, memory: Memory) -> str:

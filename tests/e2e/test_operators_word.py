@@ -249,7 +249,7 @@ def test_nothing_is_ordered_while_a_quorum_serves_without_its_agents(new_fleet: 
     eventually(lambda: snapshots(fleet), WAITS, "the first snapshot")
     for node in fleet.nodes.values():
         node.kill_agent(stay_down=True)
-    name = max(fleet.store.rglob("*.db.zst")).name
+    name = snapshots(fleet)[-1].name
 
     refused = recover(fleet.nodes["a"], "--from", name, "--accept-data-loss", "--yes")
 
@@ -266,7 +266,7 @@ def test_an_order_that_is_withdrawn_costs_nothing(new_fleet: Callable[..., Fleet
     a.etcd.put("newer", "than the snapshot")
     power_off([b, c])
     a.shows("WAITING_FOR_QUORUM", WAITS)
-    name = max(fleet.store.rglob("*.db.zst")).name
+    name = snapshots(fleet)[-1].name
     assert recover(a, "--from", name, "--accept-data-loss", "--yes", "--no-follow").returncode == 0
     a.shows("FROZEN", WAITS)
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import subprocess
+from contextlib import suppress
 from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, ClassVar
@@ -109,16 +110,19 @@ async def test_a_word_of_the_watch_makes_the_next_look_ask_anew(api: PlayedApi, 
 
 
 async def test_a_look_that_is_given_up_does_not_make_the_last_one_new(api: PlayedApi, provider: StatefulSet) -> None:
+    async def is_given_up() -> bool:
+        """Only a look that asks the API waits for anything."""
+        with suppress(TimeoutError):
+            async with asyncio.timeout(0):
+                await provider.look()
+            return False
+        return True
+
     await provider.look()
     api.claims.append("data-etcd-3")
     api.events.put({"type": "ADDED", "object": claim("data-etcd-3")})
-    async with asyncio.timeout(10):
-        while True:
-            looking = asyncio.create_task(provider.look())
-            await asyncio.sleep(0)
-            if looking.cancel():  # it has begun to ask
-                break
-    await asyncio.wait([looking])
+
+    await wait_until(is_given_up, 10, "a look begins to ask")
 
     assert len((await provider.look()).volumes) == 4
 

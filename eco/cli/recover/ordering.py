@@ -114,9 +114,10 @@ async def give(request: RecoverRequest, config: Config, registry: Registry) -> t
 def withdrawn(o: Observation) -> int:
     """The number that is to be burnt, so that the orders for it count no more. Raises `Refused`."""
     view = View(o)
-    unread = f"the snapshots in the store are not known: {o.archive.because}" if isinstance(o.archive, Unknown) else ""
-    if blind := blindness(o) or unread:  # they may tell of a generation that the registry has lost
+    if blind := blindness(o):
         raise Refused(f"nothing can be withdrawn: {blind}")
+    if isinstance(o.archive, Unknown):  # they may tell of a generation that the registry has lost
+        raise Refused(f"nothing can be withdrawn: the snapshots in the store are not known: {o.archive.because}")
     if not view.orders:
         raise Refused("no order stands: there is nothing to withdraw")
     if view.charter is None or forgotten(view) or _number(view) != view.next_number:
