@@ -89,7 +89,8 @@ _MARKS = {
     "put_object": ("ETag",),
     "create_multipart_upload": ("UploadId",),
 }
-"""One of these is in every success of S3. A proxy that answers a put with status 200 and an ETag passes for it."""
+"""One of these is in every success of S3. The page that a proxy shows with status 200 may have an ETag, too: who
+has created a record reads it before anything rests on that."""
 
 _KEYS = (
     *("bucket", "prefix", "region", "endpoint", "path-style", "ca-file", "checksum"),

@@ -488,8 +488,8 @@ class Registry:
             if held is None:
                 raise Unavailable(f"{lost}; {where} may yet come to be") from lost
             return held
+        # It is not remembered: the next look reads what the store has, whatever has answered in its place.
         if is_mine:
-            self._known[where] = record
             return record
         held = await self._read(type(record), where)
         if held is None:

@@ -283,3 +283,18 @@ async def test_a_registry_that_lost_everything_goes_on_with_its_old_id_and_numbe
 def test_a_cluster_name_is_part_of_every_key(store: MemoryStore, cluster: str) -> None:
     with pytest.raises(ConfigError, match=r"eco\.cluster: .*small letters"):
         registry(store, cluster=cluster)
+
+
+async def test_a_receipt_that_no_store_has_given_founds_nothing() -> None:
+    class Proxied(MemoryStore):
+        async def create(self, key: str, data: bytes) -> bool:
+            await super().create(key, data)
+            return True
+
+    store = Proxied()
+    late = registry(store, "b")
+    await found(registry(store), "first")
+
+    await found(late, "second")
+
+    assert [charter.nonce for charter in (await late.look()).charters] == ["first"]

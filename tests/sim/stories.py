@@ -112,13 +112,13 @@ def destroy(stage: Stage, names: Iterable[str]) -> None:
         stage.take_away(name, gone=True)
 
 
-async def leave_only(stage: Stage, names: str) -> None:
-    """All others are destroyed, at a moment when each of these holds all that was acknowledged."""
+async def leave_only(stage: Stage, names: str, *, but: str = "") -> None:
+    """All others `but` some are destroyed, at a moment when each of these holds all that was acknowledged."""
     cluster, left = serving(stage), [stage.machines[name] for name in names]
     await stage.until(
         lambda _: all(holds(machine, cluster.committed) for machine in left), WELL, "in step", every=INSTANT
     )
-    destroy(stage, set(stage.machines) - set(names))
+    destroy(stage, set(stage.machines) - {*names, *but})
 
 
 def isolate(stage: Stage, name: str) -> None:

@@ -507,7 +507,7 @@ def test_a_number_that_is_decided_anew_while_a_node_cannot_ask_is_read_anew(*, s
             stage.store.cut.add("d")
         restore(stage, copy)
         await stage.for_seconds(60)
-        destroy(stage, "bc")
+        await leave_only(stage, "a", but="d")
         stage.provider.desired = 2
         await stage.until(lambda _: 2 in stage.judge.charters, WELL, "founded")
         if stalls:
