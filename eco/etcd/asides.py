@@ -50,8 +50,7 @@ def look(old: Path, holder: str, known: Mapping[str, Aside], durable: Durable) -
     except FileNotFoundError:
         return {}
     except OSError as fault:
-        _logger.warning("What was set aside in %s cannot be seen: %s", old, fault.strerror)
-        return dict(known)
+        return dict(known) or {"": _unread(holder, "", fault)}
     read = {name: aside for name, aside in known.items() if aside.read_of}
     return {name: read.get(name) or _read(old / name, holder, durable) for name in names}
 
@@ -62,12 +61,16 @@ def version(path: Path) -> tuple[str, int, int, int]:
     return path.name, stat.st_size, stat.st_mtime_ns, stat.st_ino
 
 
-def reaching(log: wal.Log, read: bolt.Database) -> wal.Log:
-    """What a data set holds whose log is damaged: no less than its database has applied."""
-    if not log.damage:
+def reaching(directory: Path, log: wal.Log, read: bolt.Database) -> wal.Log:
+    """What a data set holds whose log in `directory` breaks off: what its database has applied, and what follows.
+
+    Raises `OSError`.
+    """
+    applied = (read.term or log.last_term, read.consistent_index)  # etcd 3.4 does not write the term down
+    if applied <= (log.last_term, log.last_index):
         return log
-    term = read.term or log.last_term  # which etcd 3.4 does not write down
-    last_term, last_index = max((log.last_term, log.last_index), (term, read.consistent_index))
+    salvaged = wal.last_entry(wal.behind(directory, read.term, read.consistent_index))
+    last_term, last_index = max(salvaged, applied if log.damage else (log.last_term, log.last_index))
     return replace(log, last_term=last_term, last_index=last_index)
 
 
@@ -89,10 +92,14 @@ def _read(path: Path, holder: str, durable: Durable) -> Aside:
             return replace(remembered, data=replace(remembered.data, holder=holder))
         aside = replace(_judged(path, holder, stamp.read_bytes() if exists(stamp) else b""), read_of=read_of)
     except OSError as fault:
-        return Aside(DataSet(holder, path.name, 0, "", 0, 0, f"it cannot be read: {fault.strerror}"))
+        return _unread(holder, path.name, fault)
     with suppress(Unavailable):  # on a full or read-only disk it is read again by the next agent
         durable.replace("reach", path / _REACH, dump(aside))
     return aside
+
+
+def _unread(holder: str, place: str, fault: OSError) -> Aside:
+    return Aside(DataSet(holder, place, 0, "", 0, 0, f"it cannot be read: {fault.strerror}"))
 
 
 def _remembered(file: Path) -> Aside | None:
@@ -110,7 +117,7 @@ def _judged(path: Path, holder: str, raw: bytes) -> Aside:
     log = wal.read(path / "member" / "wal")
     with suppress(OSError, Corrupt):
         read = bolt.read(path / MEMBER / DATABASE)
-        log = reaching(log, read)
+        log = reaching(path / MEMBER / "wal", log, read)
         if read.consistent_index > log.last_index and log.member_id in {member.id for member in read.members}:
             log = replace(log, last_term=max(log.last_term, read.term), last_index=read.consistent_index)
     data = DataSet(holder, path.name, 0, "", log.last_term, log.last_index, log.damage)

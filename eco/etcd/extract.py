@@ -14,7 +14,7 @@ applies it (`eco.etcd.replay`). The original is only ever read.
 A later line drops more, so it is only taken when etcd itself ends over the data of the one before, is
 of the right version for it and is seen to run on other data. A full disk, a slow machine, a program
 that is too new, too old or cannot be run raise `Unavailable`: entries are not dropped for that. A
-damaged log is cut where the damage begins.
+damaged log is cut at the first damage behind the database's last entry.
 
 Where the member's own database is garbage, its log can go on from another one of the same cluster, a snapshot's
 say (`spare`): all is kept then, or nothing is extracted. An empty one, or another's, is garbage, too, once the log has
@@ -116,9 +116,8 @@ async def extract(  # noqa: PLR0913 - what to read, where to, with what, and who
     await in_thread("clearing", Durable(on_effect).clear, "extract", into)
     progress("read", 0.0)
     base = await in_thread("reading the database", _base, member / "snap", spare)
-    if spare is not None:
-        await in_thread("reading the log", _check_history, member, *base)
-    extracted = await _Work(member, *base, into, binaries, progress, on_effect, election_ms).best()
+    work = _Work(member, *base, into, binaries, progress, on_effect, election_ms)
+    extracted = await work.best()
     if spare is not None and extracted.how not in {How.WHOLE, How.APPLIED}:
         raise Corrupt(f"the log does not go on from {spare.name}: {extracted.because}")
     _logger.log(
@@ -142,6 +141,8 @@ class _Work(Struct, frozen=True):
     progress: Callable[[str, float], None]
     on_effect: Callable[[str], None]
     election_ms: int
+    damage: str = ""
+    """What is wrong with the log of which that of `member` was salvaged."""
 
     @property
     def durable(self) -> Durable:
@@ -155,6 +156,11 @@ class _Work(Struct, frozen=True):
         """The best way that can be gone from the database on."""
         base, held = self.base, self.database.consistent_index
         log, end, since = await in_thread("reading the log", _log, self.member, held)
+        if not self.damage and (salvaged := await in_thread("reading the log", self._salvaged, log)):
+            return await salvaged.best()
+        log = replace(log, damage=log.damage or self.damage)
+        if self.is_spare:
+            await in_thread("reading the log", _check_history, self.member, base, self.database)
         self.progress("read", 1.0)
         if log.snapshot_index and await in_thread("reading the database", self._is_useless, log):
             raise Corrupt(f"{base} is empty or another's, and the log may lack what came up to {log.snapshot_index}")
@@ -179,6 +185,20 @@ class _Work(Struct, frozen=True):
             index = max(min(reached, index - 1), log.commit if log.commit < index else 0)
         await in_thread("clearing", self.durable.clear, "extract.raw", self.into)
         return _told(base, How.RAW, log, held, faults)
+
+    def _salvaged(self, log: wal.Log) -> _Work | None:
+        """The same work on what lies behind the database's last entry, where the log breaks off before that."""
+        term, held = self.database.term, self.database.consistent_index
+        member = self.into / "salvaged"
+        if (log.last_term, log.last_index) >= (term or log.last_term, held):
+            return None
+        with explained(self.member):
+            if not tail.salvage(self.member / "wal", member / "wal", term, held):
+                return None
+            if not wal.term_at(member / "wal", held) or self._is_useless(wal.read(member / "wal", whole=False)):
+                return None
+        damage = log.damage or f"the write-ahead log is damaged: it breaks off behind entry {log.last_index}"
+        return replace(self, member=member, damage=damage)
 
     def _reached(self) -> int:
         """The last entry that etcd had applied to the copy when it died; 0 where the copy does not tell."""

@@ -21,10 +21,11 @@ This module never writes and takes no lock. It uses memory for one chunk and one
 
 from __future__ import annotations
 
+import os
 import re
 from collections import deque
 from contextlib import suppress
-from itertools import islice, pairwise
+from itertools import islice, pairwise, takewhile
 from struct import Struct
 from typing import TYPE_CHECKING, BinaryIO, TypeAlias
 
@@ -47,6 +48,8 @@ _TYPE_TAG, _CRC_TAG, _DATA_TAG = 0x08, 0x10, 0x1A
 _NAME = re.compile(r"[0-9a-f]{16}-[0-9a-f]{16}\.wal")
 _HEAD = re.compile(rb"\x08[\x01-\x05]\x10[\x80-\xff]{0,9}[\x00-\x7f]", re.DOTALL)
 """Type and crc of a record: two varint fields."""
+_FRAME = re.compile(rb"(?<=\0\0\0[\x00\x81-\x87])\x08[\x01-\x05]\x10")
+"""What may be the beginning of a record, behind the end of its length."""
 _LENGTH = Struct("<Q")
 _SIZE = (1 << 56) - 1
 _TOP = (0x00, 0x87, 0x86, 0x85, 0x84, 0x83, 0x82, 0x81)
@@ -228,6 +231,57 @@ def _records(directory: Path, since: int) -> Iterator[tuple[int, bytes]]:
             for frame in _frames(file):
                 kind, _, data = _unpacked(*frame)
                 yield kind, data
+
+
+def behind(directory: Path, term: int, index: int) -> Iterator[tuple[int, bytes]]:
+    """Type and data of this entry's record and of those that follow it without a gap, whatever is damaged before it.
+
+    Each record has the checksum that the next one rolls on from, so a log can be checked from anywhere on. There is
+    nothing where the entry is not found, or was replaced. A `term` of 0 is any. Raises `OSError`.
+    """
+    first = None
+    for number, (kind, data) in enumerate(_remains(directory, index)):
+        if kind == _ENTRY and (entry := _numbers(data, 3))[2] <= index:
+            first = number if entry[2] == index and term in {0, entry[1]} else None
+    if first is not None:
+        yield from takewhile(lambda record: record[0], islice(_remains(directory, index), first, None))
+
+
+def last_entry(records: Iterable[tuple[int, bytes]]) -> tuple[int, int]:
+    """Term and index of the last entry among these records; zeros where there is none."""
+    last = deque((data for kind, data in records if kind == _ENTRY), maxlen=1)
+    _, term, index = _numbers(b"".join(last), 3)
+    return term, index
+
+
+def _remains(directory: Path, since: int) -> Iterator[tuple[int, bytes]]:
+    """As `_records`, past every damage; the type is 0 of a record that is not known to follow the one before."""
+    running = None
+    for path in segments_if_any(directory, since=since):
+        for kind, crc, data in _scattered(path):
+            follows = running is not None and crc == (running if kind == _CRC else extend(running, data))
+            if kind != _CRC or not follows:
+                yield kind if follows else 0, data
+            running = crc
+
+
+def _scattered(segment: Path) -> Iterator[tuple[int, int, bytes]]:
+    """Type, crc and data of whatever has the form of a record."""
+    with segment.open("rb") as file:
+        at = 0
+        while len(chunk := os.pread(file.fileno(), _CHUNK, at)) > 2 * _LENGTH.size:
+            heads = (found.start() - _LENGTH.size for found in _FRAME.finditer(chunk, _LENGTH.size))
+            head = next((head for head in heads if not head % _LENGTH.size), None)
+            if head is None:
+                at += max(len(chunk) - 2 * _LENGTH.size & ~7, _LENGTH.size)
+                continue
+            at = begin = file.seek(at + head)
+            with suppress(_Broken):
+                for frame in _frames(file):
+                    at = begin + frame[0]
+                    yield _unpacked(*frame)
+                    at += frame[3] - frame[2] + 7 & ~7
+            at += _LENGTH.size
 
 
 class _Broken(Exception):

@@ -20,13 +20,15 @@ class Secure(Fleet):
 
 @pytest.mark.parametrize("kind", [Fleet, Secure])
 def test_a_founder_is_told_to_stand_at_once(new_fleet: Callable[..., Fleet], kind: type[Fleet]) -> None:
-    patient = {"etcd": {"extra-flags": {"initial-election-tick-advance": "false"}}}
-    fleet = new_fleet("a", extra=patient, kind=kind)
+    """By itself an only voter may stand after one heartbeat (`adjustTicks` in server/etcdserver/server.go)."""
+    fleet = new_fleet("a", kind=kind)
     fleet.start()
     fleet.healthy(30)
     eventually(lambda: snapshots(fleet), 30, "the first snapshot")
 
     destroy(fleet.nodes.values())
+    fleet["a"].extra = {"etcd": {"heartbeat-interval": "10s", "election-timeout": "50s"}}
+    fleet.configure(fleet["a"])
     fleet.start()
 
     fleet.healthy(60)

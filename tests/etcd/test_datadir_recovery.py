@@ -331,6 +331,17 @@ def test_an_old_data_set_that_cannot_be_read_is_told(data: EtcdDirectory) -> Non
     assert [each.damage for each in data.look(running=False).aside] == [""]
 
 
+def test_old_data_sets_that_cannot_be_listed_are_not_taken_for_none(data: EtcdDirectory) -> None:
+    old = data.path / "eco" / "old"
+    old.symlink_to(old)
+
+    (aside,) = data.look(running=False).aside
+    old.unlink()
+
+    assert aside.damage.startswith("it cannot be read:")
+    assert data.look(running=False).aside == ()
+
+
 @pytest.mark.parametrize("foreign", [{"cluster": "other"}, {"registry_id": "other"}])
 def test_another_clusters_data_is_not_offered(foreign: dict[str, str], data: EtcdDirectory) -> None:
     data.stamp("test", replace(OLD, pledge=None, side=None, **foreign))

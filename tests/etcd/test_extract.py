@@ -941,3 +941,70 @@ async def test_a_log_that_lacks_a_segment_is_kept_up_to_the_gap(bench: Bench) ->
 
     assert set(TAIL) <= set(await bench.holds(extracted.db))
     assert "is missing" in extracted.because
+
+
+def flipped(raw: bytearray, at: int) -> None:
+    raw[at] ^= 1
+
+
+def zeroed(raw: bytearray, at: int) -> None:
+    raw[at & ~511 : (at & ~511) + 1024] = bytes(1024)
+
+
+def overwritten(raw: bytearray, at: int) -> None:
+    raw[at - 300 : at + 700] = b"\xa5" * 1000
+
+
+async def with_a_tail(bench: Bench) -> Path:
+    """The `member/` of an etcd whose database holds `key/0` to `key/59`, and whose log alone holds `TAIL`."""
+    (server,) = bench.cluster(1)
+    async with serving([server], bench.client):
+        await bench.stored.put(server, *(f"key/{number}" for number in range(60)))
+        spare = await bench.saved(server)
+        await bench.stored.put(server, *TAIL)
+        server.kill()
+    shutil.copy(spare, server.directory / "member" / "snap" / "db")
+    return server.directory / "member"
+
+
+def spoil(member: Path, harm: Callable[[bytearray, int], None], key: str) -> None:
+    (segment,) = wal.segments(member / "wal")
+    with segment.open("r+b") as file:
+        raw = bytearray(file.read(1 << 20))
+        harm(raw, raw.index(key.encode()))
+        file.seek(0)
+        file.write(raw)
+
+
+@pytest.mark.parametrize("harm", [flipped, zeroed, overwritten])
+async def test_damage_to_what_the_database_holds_costs_nothing_of_what_lies_behind(
+    each: Bench, harm: Callable[[bytearray, int], None]
+) -> None:
+    member = await with_a_tail(each)
+    sound = wal.read(member / "wal")
+    spoil(member, harm, "key/20")
+
+    data, found = Holdings(member).look(running=False, whole=True)
+    extracted = await each.extract(member)
+
+    assert (data, found.log.last_term, found.log.last_index) == (Data.DAMAGED, sound.last_term, sound.last_index)
+    assert set(await each.holds(extracted.db)) == {*(f"key/{number}" for number in range(60)), *TAIL}
+    assert extracted.dropped == (sound.last_index + 1, None), "a disk that has lost one thing may have lost more"
+
+
+async def test_nothing_is_applied_across_a_second_damage(bench: Bench) -> None:
+    member = await with_a_tail(bench)
+    spoil(member, flipped, "key/20")
+    spoil(member, flipped, TAIL[1])
+
+    extracted = await bench.extract(member)
+
+    assert set(await bench.holds(extracted.db)) & set(TAIL) == {TAIL[0]}
+
+
+async def test_a_damaged_log_goes_on_from_a_snapshot_that_lies_behind_the_damage(bench: Bench) -> None:
+    member = await with_a_tail(bench)
+    spoil(member, zeroed, "key/20")
+    (member / "snap" / "db").write_bytes(bytes(8192))
+
+    assert set(TAIL) <= set(await bench.gone_on(member, bench.home / "spare.db"))

@@ -988,4 +988,18 @@ FOUND = (
         "",
         "tests/core/test_recovery_disks.py",
     ),
+    mutant(
+        "found: a log is cut at a damage that its database has passed",
+        "eco/etcd/extract.py",
+        "if not self.damage and (salvaged",
+        "if self.damage and (salvaged",
+        "tests/etcd/test_extract.py::test_a_damaged_log_goes_on_from_a_snapshot_that_lies_behind_the_damage",
+    ),
+    mutant(
+        "found: entries are taken across a gap",
+        "eco/etcd/wal.py",
+        "yield kind if follows else 0, data",
+        "yield kind, data",
+        "tests/etcd/test_wal_behind_damage.py",
+    ),
 )
