@@ -48,8 +48,8 @@ _TYPE_TAG, _CRC_TAG, _DATA_TAG = 0x08, 0x10, 0x1A
 _NAME = re.compile(r"[0-9a-f]{16}-[0-9a-f]{16}\.wal")
 _HEAD = re.compile(rb"\x08[\x01-\x05]\x10[\x80-\xff]{0,9}[\x00-\x7f]", re.DOTALL)
 """Type and crc of a record: two varint fields."""
-_FRAME = re.compile(rb"(?<=\0\0\0[\x00\x81-\x87])\x08[\x01-\x05]\x10")
-"""What may be the beginning of a record, behind the end of its length."""
+_FRAME = re.compile(rb"\x08(?<=\0\0\0[\x00\x81-\x87]\x08)[\x01-\x05]\x10")
+"""What may be the beginning of a record, behind its length. With a fixed byte first, zeros are passed quickly."""
 _LENGTH = Struct("<Q")
 _SIZE = (1 << 56) - 1
 _TOP = (0x00, 0x87, 0x86, 0x85, 0x84, 0x83, 0x82, 0x81)

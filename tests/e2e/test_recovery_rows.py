@@ -143,6 +143,23 @@ def test_damaged_data_of_a_majority_is_a_lost_quorum_row11_row12_row13(
         assert any((fleet[name].data / "eco" / "old").iterdir()), "the damaged data is kept"
 
 
+def test_an_only_survivor_whose_log_is_damaged_in_the_middle_loses_nothing_row12(
+    new_fleet: Callable[..., Fleet],
+) -> None:
+    fleet = new_fleet(extra=QUICK).born()
+    fleet.expect_panics("crc mismatch")
+    cluster, survivor = newest(fleet)[1], fleet.leader()
+    fleet.ledger.flowing()
+    since = power_off(fleet.nodes.values())
+    for node in others(fleet, survivor):
+        node.wipe()
+    damage(survivor)
+
+    fleet.start()
+
+    check_no_loss(fleet, recovered(fleet, since, 2), cluster)
+
+
 def test_a_log_cut_to_its_header_is_replaced_and_never_started_row13(new_fleet: Callable[..., Fleet]) -> None:
     fleet = new_fleet(extra=QUICK).born()
     node, ids = fleet.followers()[0], fleet.ids()
