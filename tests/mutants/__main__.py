@@ -40,7 +40,7 @@ def main(words: list[str]) -> int:
         names = "".join(f"  {m.name}\n" for m in MUTANTS)
         _say(f"{names}none of these mutants has in its name: {', '.join(unknown)}")
         return 1
-    began, caught, survived = time.monotonic(), 0, 0
+    began, survived = time.monotonic(), []
     jobs = [(m.name, m.edits, m.caught_by) for m in chosen.values()]
     with multiprocessing.get_context("spawn").Pool(PROCESSES, maxtasksperchild=1) as pool:
         for file, trial in pool.imap_unordered(held, _sound(chosen.values())):
@@ -49,10 +49,11 @@ def main(words: list[str]) -> int:
                 return 1
         for name, trial in pool.imap_unordered(held, jobs):
             because = survival(chosen[name], trial)
-            caught, survived = caught + (not because), survived + bool(because)
             told = because or next(iter(trial.convicted.values()))
             _say(f"{'SURVIVED' if because else 'caught':8} {trial.seconds:4.1f} s  {name}: {told[:160]}")
-    _say(f"{caught} caught, {survived} survived, in {time.monotonic() - began:.0f} s")
+            survived += [f"\n  {name}: {because}"] if because else []
+    took = time.monotonic() - began
+    _say(f"{len(chosen) - len(survived)} caught, {len(survived)} survived, in {took:.0f} s{''.join(survived)}")
     return 1 if survived else 0
 
 

@@ -38,7 +38,7 @@ class Taken(Struct, frozen=True):
 
 @pytest.fixture(scope="session")
 def taken(etcd_binaries: Binaries, address_block: Addresses, tmp_path_factory: pytest.TempPathFactory) -> Taken:
-    """A few hundred keys and some megabytes, with history and holes."""
+    """Some keys with history and holes, whose values alone are more than one part of an upload."""
     home = tmp_path_factory.mktemp("taken")
     return asyncio.run(_taken(etcd_binaries, address_block, home))
 
@@ -49,7 +49,7 @@ async def _taken(binaries: Binaries, addresses: Addresses, home: Path) -> Taken:
     async with serving([server], client):
         noise = random.Random(1)  # noqa: S311 — what cannot be packed
         for number in range(8):
-            await put(client, server, f"big/{number % 4}", noise.randbytes(1 << 19))
+            await put(client, server, f"big/{number % 4}", noise.randbytes(3 << 18))
         for number in range(100):
             await put(client, server, f"key/{number % 10}", str(number).encode())
         status = await client.status(server.urls)
