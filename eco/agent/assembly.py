@@ -106,7 +106,10 @@ def _world(
     credentials = _own(config, registry, data)
     child = EtcdProcess(data.path, on_exit=wake)
     speaking = Speaking(me, config.etcd, child.look)
-    tools = EtcdTools(binaries, election_ms=round(config.etcd.election_timeout * 1000))
+    learners = config.etcd.extra_flags.get("max-learners", "")
+    tools = EtcdTools(
+        binaries, round(config.etcd.election_timeout * 1000), int(learners) if learners.isdecimal() else 1
+    )
     world = World(
         me=me,
         cluster=config.cluster,

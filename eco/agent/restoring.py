@@ -13,6 +13,7 @@ from __future__ import annotations
 
 import asyncio
 import errno
+import logging
 import shutil
 from contextlib import suppress
 from dataclasses import dataclass, field
@@ -38,6 +39,8 @@ if TYPE_CHECKING:
 
     Progress: TypeAlias = Callable[[str, float], None]
     """Is told a stage, in a word, and the share of it that is done (0 to 1)."""
+
+_logger = logging.getLogger(__name__)
 
 FIRST_PAUSE, LONGEST_PAUSE = 2.0, 60.0
 """Seconds before what failed may be tried again."""
@@ -71,16 +74,17 @@ class EtcdTools(Struct, frozen=True):
 
     binaries: Binaries
     election_ms: int
+    max_learners: int = 1
 
     async def extract(
         self, member: Path, into: Path, progress: Progress, spare: Path | None = None
     ) -> extract.Extracted:
         """As `Tools.extract`."""
         from eco.etcd.extract import extract  # noqa: PLC0415 - see above
+        from eco.etcd.replay import Applying  # noqa: PLC0415 - see above
 
-        return await extract(
-            member, into, binaries=self.binaries, progress=progress, election_ms=self.election_ms, spare=spare
-        )
+        applying = Applying(self.election_ms, self.max_learners)
+        return await extract(member, into, binaries=self.binaries, progress=progress, applying=applying, spare=spare)
 
     async def restore(self, db: Path, into: Path, job: Job, *, lossy: bool, progress: Progress) -> restore.Restored:
         """As `Tools.restore`."""
@@ -294,8 +298,10 @@ class Restoring:
         if job.spares is None:
             raise Unavailable("its log does not go on from its database, and the snapshots are not known yet")
         for snapshot in job.spares:
-            with suppress(Corrupt):
+            try:
                 return await self._sound(job, member, place, await self._fetched(snapshot, place))
+            except Corrupt as fault:
+                _logger.warning("%s does not go on from %s: %s", member, snapshot.key, fault)
             with explained(place):
                 (place / FETCHED).unlink(missing_ok=True)
         return None

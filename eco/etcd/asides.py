@@ -16,7 +16,7 @@ from msgspec.structs import replace
 
 from eco.core.model import DATABASE, MEMBER, DataSet, Stamp
 from eco.errors import Corrupt, Unavailable
-from eco.etcd import bolt, wal
+from eco.etcd import bolt, salvage, wal
 from eco.etcd.durable import exists
 from eco.formats import dump, parse
 
@@ -61,19 +61,6 @@ def version(path: Path) -> tuple[str, int, int, int]:
     return path.name, stat.st_size, stat.st_mtime_ns, stat.st_ino
 
 
-def reaching(directory: Path, log: wal.Log, read: bolt.Database) -> wal.Log:
-    """What a data set holds whose log in `directory` breaks off: what its database has applied, and what follows.
-
-    Raises `OSError`.
-    """
-    applied = (read.term or log.last_term, read.consistent_index)  # etcd 3.4 does not write the term down
-    if applied <= (log.last_term, log.last_index):
-        return log
-    salvaged = wal.last_entry(wal.behind(directory, read.term, read.consistent_index))
-    last_term, last_index = max(salvaged, applied if log.damage else (log.last_term, log.last_index))
-    return replace(log, last_term=last_term, last_index=last_index)
-
-
 def _holds(member: Path) -> bool:
     """Whether there is a log, or a database that has lost its."""
     try:
@@ -115,11 +102,12 @@ def _remembered(file: Path) -> Aside | None:
 def _judged(path: Path, holder: str, raw: bytes) -> Aside:
     """Hold its log against its stamp."""
     log = wal.read(path / "member" / "wal")
-    with suppress(OSError, Corrupt):
+    try:
         read = bolt.read(path / MEMBER / DATABASE)
-        log = reaching(path / MEMBER / "wal", log, read)
-        if read.consistent_index > log.last_index and log.member_id in {member.id for member in read.members}:
-            log = replace(log, last_term=max(log.last_term, read.term), last_index=read.consistent_index)
+    except (OSError, Corrupt) as fault:
+        _logger.debug("The log of %s counts alone: %s", path, fault)
+    else:
+        log = log if salvage.is_anothers(log, read) else salvage.reaching(path / MEMBER / "wal", log, read)
     data = DataSet(holder, path.name, 0, "", log.last_term, log.last_index, log.damage)
     if not raw:
         return Aside(data)

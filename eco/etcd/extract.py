@@ -35,11 +35,11 @@ from msgspec.structs import replace
 
 from eco.core.model import DATABASE, MEMBER
 from eco.errors import Corrupt, Unavailable
-from eco.etcd import bolt, marks, tail, wal
+from eco.etcd import bolt, marks, salvage, tail, wal
 from eco.etcd.copies import copy, in_thread
 from eco.etcd.durable import Durable, explained, is_dir
 from eco.etcd.holdings import SENT
-from eco.etcd.replay import LONGEST_ELECTION, Removed, replay
+from eco.etcd.replay import DEFAULTS, LONGEST_ELECTION, Applying, Removed, replay
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator
@@ -47,9 +47,6 @@ if TYPE_CHECKING:
 
     from eco.etcd.bolt import Database
     from eco.etcd.install import Binaries
-
-ELECTION_MS = 1000
-"""etcd's default election time-out."""
 
 _TRIES = 3
 _MINOR = rb"3\.([1-9]\d?)\.\d"
@@ -97,14 +94,14 @@ async def extract(  # noqa: PLR0913 - what to read, where to, with what, and who
     binaries: Binaries,
     progress: Callable[[str, float], None],
     on_effect: Callable[[str], None] = lambda _: None,
-    election_ms: int = ELECTION_MS,
+    applying: Applying = DEFAULTS,
     spare: Path | None = None,
 ) -> Extracted:
     """Make of `member`, which no etcd runs on, a database in `into`, whose content is removed first.
 
     `into` should be on the same filesystem, which may then share the bytes, and needs as much room
     as `member`, otherwise. Where the database holds the log already, nothing is copied.
-    `election_ms` is the cluster's own: it sets how long a lease lives, at least. `progress` is told a stage
+    `progress` is told a stage
     ("read", "copy", "apply") and the share of it that is done. The result is not flushed to the disk, for
     it is a draft: what is made of it is, and after a power cut this is done again. `spare` is a database to begin from
     in place of the member's own.
@@ -116,7 +113,7 @@ async def extract(  # noqa: PLR0913 - what to read, where to, with what, and who
     await in_thread("clearing", Durable(on_effect).clear, "extract", into)
     progress("read", 0.0)
     base = await in_thread("reading the database", _base, member / "snap", spare)
-    work = _Work(member, *base, into, binaries, progress, on_effect, election_ms)
+    work = _Work(member, *base, into, binaries, progress, on_effect, applying)
     extracted = await work.best()
     if spare is not None and extracted.how not in {How.WHOLE, How.APPLIED}:
         raise Corrupt(f"the log does not go on from {spare.name}: {extracted.because}")
@@ -140,7 +137,7 @@ class _Work(Struct, frozen=True):
     binaries: Binaries
     progress: Callable[[str, float], None]
     on_effect: Callable[[str], None]
-    election_ms: int
+    applying: Applying
     damage: str = ""
     """What is wrong with the log of which that of `member` was salvaged."""
 
@@ -150,24 +147,33 @@ class _Work(Struct, frozen=True):
 
     @property
     def is_spare(self) -> bool:
+        """Whether the log was not written beside this database, as a salvaged one never was."""
         return not self.base.is_relative_to(self.member)
 
     async def best(self) -> Extracted:
         """The best way that can be gone from the database on."""
         base, held = self.base, self.database.consistent_index
         log, end, since = await in_thread("reading the log", _log, self.member, held)
-        if not self.damage and (salvaged := await in_thread("reading the log", self._salvaged, log)):
-            return await salvaged.best()
-        log = replace(log, damage=log.damage or self.damage)
+        cut = salvage.cut(log, self.database)
+        if cut and not self.damage:
+            self.on_effect("extract.salvage")
+            if member := await in_thread("salvaging the log", self._salvaged):
+                return await replace(self, member=member, damage=log.damage or cut).best()
+        log = replace(log, damage=log.damage or self.damage or ("" if base.name.endswith(SENT) else cut))
         if self.is_spare:
             await in_thread("reading the log", _check_history, self.member, base, self.database)
         self.progress("read", 1.0)
         if log.snapshot_index and await in_thread("reading the database", self._is_useless, log):
             raise Corrupt(f"{base} is empty or another's, and the log may lack what came up to {log.snapshot_index}")
-        if held < log.last_index and await in_thread("reading the log", self._supersedes):
+        if held < log.last_index and (cut or await in_thread("reading the log", self._supersedes)):
             log = replace(log, last_term=self.database.term, last_index=held)
         if held >= log.last_index or end is None:
             return _told(base, How.RAW if log.damage else How.APPLIED, log, held)
+        return await self.furthest(log, end, since)
+
+    async def furthest(self, log: wal.Log, end: wal.End, since: int) -> Extracted:
+        """As much of the log as etcd applies. `since` is the index of etcd's newest snapshot."""
+        held = self.database.consistent_index
         faults: dict[str, None] = {}
         index, reached = log.last_index, held
         while index > held:
@@ -184,21 +190,16 @@ class _Work(Struct, frozen=True):
                     return _told(db, How.WHOLE if index == log.last_index else How.PART, log, index, faults)
             index = max(min(reached, index - 1), log.commit if log.commit < index else 0)
         await in_thread("clearing", self.durable.clear, "extract.raw", self.into)
-        return _told(base, How.RAW, log, held, faults)
+        return _told(self.base, How.RAW, log, held, faults)
 
-    def _salvaged(self, log: wal.Log) -> _Work | None:
-        """The same work on what lies behind the database's last entry, where the log breaks off before that."""
-        term, held = self.database.term, self.database.consistent_index
-        member = self.into / "salvaged"
-        if (log.last_term, log.last_index) >= (term or log.last_term, held):
-            return None
+    def _salvaged(self) -> Path | None:
+        """A directory like `member` whose log is what follows the database in this one; None where nothing tells."""
+        member, held = self.into / "salvaged", self.database.consistent_index
         with explained(self.member):
-            if not tail.salvage(self.member / "wal", member / "wal", term, held):
+            if not salvage.write(self.member / "wal", self.database, member / "wal"):
                 return None
-            if not wal.term_at(member / "wal", held) or self._is_useless(wal.read(member / "wal", whole=False)):
-                return None
-        damage = log.damage or f"the write-ahead log is damaged: it breaks off behind entry {log.last_index}"
-        return replace(self, member=member, damage=damage)
+            goes_on = wal.term_at(member / "wal", held) and not self._is_useless(wal.read(member / "wal", whole=False))
+        return member if goes_on else None
 
     def _reached(self) -> int:
         """The last entry that etcd had applied to the copy when it died; 0 where the copy does not tell."""
@@ -224,7 +225,7 @@ class _Work(Struct, frozen=True):
         """Apply the log up to `index` to a copy, and give its database. Raises `Corrupt` when etcd dies of it."""
         home = self.into / "copy"
         database = home / MEMBER / DATABASE
-        for election_ms in (self.election_ms, *[LONGEST_ELECTION] * (_TRIES - 1)):
+        for election_ms in (self.applying.election_ms, *[LONGEST_ELECTION] * (_TRIES - 1)):
             files = await in_thread("listing files", self._files, home, since, end)
             await copy(files, lambda share: self.progress("copy", share))
             self.on_effect("extract.commit")
@@ -239,12 +240,13 @@ class _Work(Struct, frozen=True):
     async def replayed(self, home: Path, database: Path, index: int, election_ms: int) -> None:
         """Run etcd on the copy. That it ends by itself is fine where the log's last word removes it."""
         self.progress("apply", 0.0)
+        learners = sum(member.is_learner for member in self.database.members)  # with room for fewer, etcd refuses
         try:
             await replay(
                 home,
                 index,
                 binaries=self.binaries,
-                election_ms=election_ms,
+                applying=Applying(election_ms, max(self.applying.max_learners, learners)),
                 progress=lambda reached: self.progress("apply", min(1.0, reached / index)),
             )
         except Removed:
@@ -294,7 +296,7 @@ async def start_once(data: Path, database: Database, binaries: Binaries) -> None
     Pages can be sound and hold a record that etcd dies of. Raises `Corrupt` then, and `Unavailable` as `extract` does.
     """
     try:
-        await replay(data, 0, binaries=binaries, election_ms=ELECTION_MS, progress=lambda _: None)
+        await replay(data, 0, binaries=binaries, progress=lambda _: None)
     except Corrupt as fault:
         await _control(fault, database, data / MEMBER, data, binaries)
         raise
@@ -314,7 +316,7 @@ async def _control(fault: Corrupt, database: Database, member: Path, into: Path,
     home = into / "control"
     await in_thread("clearing", Durable().clear, "extract.control", home)
     try:
-        await replay(home, 1, binaries=binaries, election_ms=ELECTION_MS, progress=lambda _: None)
+        await replay(home, 1, binaries=binaries, progress=lambda _: None)
     except Corrupt as other:
         raise Unavailable(f"etcd does not even run on an empty directory: {other}") from other
 

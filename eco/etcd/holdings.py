@@ -19,8 +19,8 @@ from msgspec.structs import replace
 
 from eco.core.model import DATABASE, Data
 from eco.errors import Corrupt, Unavailable
-from eco.etcd import bolt, wal
-from eco.etcd.asides import reaching, version
+from eco.etcd import bolt, salvage, wal
+from eco.etcd.asides import version
 from eco.etcd.durable import exists, explained, is_dir
 
 if TYPE_CHECKING:
@@ -144,19 +144,14 @@ class Holdings:
             return Findings(state, log)
         if useless and not log.damage:
             log = replace(log, damage=self._bereft())
-        beyond = read.consistent_index > (end := max(log.last_index, log.snapshot_index))
-        if beyond and log.member_id and read.members and log.member_id not in {member.id for member in read.members}:
+        if salvage.is_anothers(log, read):
             foreign = f"the database has applied {read.consistent_index} and does not know this member: it is another's"
             return Findings(state, replace(log, damage=log.damage or foreign), {}, log.commit)
-        if not log.damage and beyond:
-            applied = f"the write-ahead log ends at index {end}, and the database has applied {read.consistent_index}"
-            log = replace(log, damage=f"{applied}: the log was cut")
+        log = salvage.reaching(self._path / "wal", log, read)
         # A restore leaves raft's configuration as it was: it names none of the members then.
         voters = [m for m in read.members if m.id in read.voters] or [m for m in read.members if not m.is_learner]
         peer_urls = {m.id: m.peer_urls for m in voters if m.peer_urls}
-        return Findings(
-            state, reaching(self._path / "wal", log, read), peer_urls, max(log.commit, read.consistent_index)
-        )
+        return Findings(state, log, peer_urls, max(log.commit, read.consistent_index))
 
     def _with_sent(self, found: Findings) -> Findings:
         """A recovery can use a database that a leader has sent, although the log does not tell of it yet."""

@@ -27,6 +27,8 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from msgspec import Struct
+
 from eco.core.model import Exit
 from eco.errors import Corrupt, EcoError, Unavailable
 from eco.etcd.durable import explained
@@ -61,22 +63,35 @@ class Removed(Corrupt):
     """etcd ended because the log says that its member was removed: what it applied until then is in its database."""
 
 
+class Applying(Struct, frozen=True):
+    """The settings by which etcd makes one thing or another of the same entry; they have to be the cluster's own.
+
+    A lease lasts at least 1.5 election time-outs. A learner too many is refused only when its entry is applied, and
+    later entries rest on that. The defaults are etcd's.
+    """
+
+    election_ms: int = 1000
+    max_learners: int = 1
+
+
+DEFAULTS = Applying()
+
+
 async def replay(
-    data: Path, until: int, *, binaries: Binaries, election_ms: int, progress: Callable[[int], None]
+    data: Path, until: int, *, binaries: Binaries, applying: Applying = DEFAULTS, progress: Callable[[int], None]
 ) -> None:
     """Have etcd apply the log in `data` up to the entry `until`; `progress` is told the applied index.
 
-    Leases granted by what is applied last at least 1.5 election time-outs, so `election_ms` should be
-    the cluster's own. Raises `Corrupt` when etcd ends over the data, with its words, `Removed` when
-    that is because the log removes it, and `Unavailable` when anything else is in the way: the machine, the disk, time.
+    Raises `Corrupt` when etcd ends over the data, with its words, `Removed` when that is because the log removes it,
+    and `Unavailable` when anything else is in the way: the machine, the disk, time.
     """
     log = data / "etcd.log"
     with _sockets(data) as place:
-        async with leashed(_argv(binaries, data, election_ms), place=place, log=log) as process:
+        async with leashed(_argv(binaries, data, applying), place=place, log=log) as process:
             await _applied(process, place / "metrics:1", log, until, progress)
 
 
-def _argv(binaries: Binaries, data: Path, election_ms: int) -> list[str]:
+def _argv(binaries: Binaries, data: Path, applying: Applying) -> list[str]:
     given = {
         "name": "copy",
         "data-dir": data.absolute(),
@@ -86,13 +101,13 @@ def _argv(binaries: Binaries, data: Path, election_ms: int) -> list[str]:
         "initial-advertise-peer-urls": "unix://peer:1",
         "initial-cluster": "copy=unix://peer:1",
         "listen-metrics-urls": "unix://metrics:1",
-        "election-timeout": election_ms,
-        "heartbeat-interval": election_ms // 10,
+        "election-timeout": applying.election_ms,
+        "heartbeat-interval": applying.election_ms // 10,
         "initial-election-tick-advance": "false",
         "backend-batch-limit": 1,
         "quota-backend-bytes": -1,
         "snapshot-count": 1 << 40,
-        "max-learners": 1 << 10,
+        "max-learners": applying.max_learners,
         "max-snapshots": 0,
         "max-wals": 0,
         "logger": "zap",

@@ -16,8 +16,6 @@ Nothing here is atomic: a copy that was half written is thrown away.
 
 from __future__ import annotations
 
-from contextlib import suppress
-from itertools import chain
 from struct import Struct
 from typing import TYPE_CHECKING
 
@@ -31,7 +29,6 @@ if TYPE_CHECKING:
     from collections.abc import Iterator
     from pathlib import Path
 
-_METADATA, _HARD_STATE, _CRC, _MARK = 1, 3, 4, 5
 _LENGTH = Struct("<Q")
 _MORE, _PAYLOAD = 0x80, 0x7F
 _ROOM = 4096
@@ -44,7 +41,7 @@ def commit(log: wal.Log, end: wal.End, index: int) -> None:
     Whatever lies behind `end` is gone then: torn bytes, damage, later segments. Raises `OSError`.
     """
     state = fields(max(log.term, log.last_term), int(log.vote or "0", 16), index)
-    record = framed(_HARD_STATE, extend(end.crc, state), state)
+    record = framed(wal.STATE, extend(end.crc, state), state)
     for path in wal.segments(end.segment.parent):
         if path.name > end.segment.name:
             path.unlink()
@@ -56,31 +53,6 @@ def commit(log: wal.Log, end: wal.End, index: int) -> None:
         file.truncate(max(size, end.offset + len(record) + _ROOM))
         file.flush()
         flush(file.fileno())
-
-
-def salvage(directory: Path, into: Path, term: int, index: int) -> bool:
-    """Write into a new directory a sound log of what follows this entry in a damaged one; False where nothing tells.
-
-    Raises `OSError`.
-    """
-    whose, records = _whose(directory), wal.behind(directory, term, index)
-    if not whose or (first := next(records, None)) is None:
-        return False
-    into.mkdir(mode=0o700, parents=True)
-    with (into / f"{0:016x}-{0:016x}.wal").open("xb") as file:
-        crc = 0
-        for kind, data in chain([(_CRC, b""), (_METADATA, whose), (_MARK, fields(0, 0)), first], records):
-            crc = extend(crc, data)
-            file.write(framed(kind, crc, data))
-    return True
-
-
-def _whose(directory: Path) -> bytes:
-    """The metadata of the first segment that still has them."""
-    for path in wal.segments_if_any(directory):
-        with suppress(Corrupt):
-            return wal.metadata(path)[1]
-    return b""
 
 
 def disguise(directory: Path) -> None:

@@ -14,18 +14,21 @@ replaces a log that it is ahead of, once it is committed.
 etcd cuts off what a power cut tore: in the last segment alone, a record that passes the end of
 the file, or one that fails its check and has an all-zero sector. So do we, but more strictly:
 etcd also takes a flipped bit in a length for a cut, and drops all acknowledged writes behind it.
-Here that is damage, and so is a log that ends before its own commit index.
+Here that is damage, and so are a log that ends before its own commit index, and zeros that later
+writes lie behind.
 
 This module never writes and takes no lock. It uses memory for one chunk and one record.
 """
 
 from __future__ import annotations
 
+import errno
 import os
 import re
 from collections import deque
 from contextlib import suppress
-from itertools import islice, pairwise, takewhile
+from itertools import islice, pairwise
+from math import inf
 from struct import Struct
 from typing import TYPE_CHECKING, BinaryIO, TypeAlias
 
@@ -43,7 +46,9 @@ if TYPE_CHECKING:
 
     from eco.core.model import Id
 
-_METADATA, _ENTRY, _STATE, _CRC, _SNAPSHOT = range(1, 6)
+METADATA, ENTRY, STATE, CRC, SNAPSHOT = range(1, 6)
+"""The types of records."""
+
 _TYPE_TAG, _CRC_TAG, _DATA_TAG = 0x08, 0x10, 0x1A
 _NAME = re.compile(r"[0-9a-f]{16}-[0-9a-f]{16}\.wal")
 _HEAD = re.compile(rb"\x08[\x01-\x05]\x10[\x80-\xff]{0,9}[\x00-\x7f]", re.DOTALL)
@@ -56,6 +61,8 @@ _TOP = (0x00, 0x87, 0x86, 0x85, 0x84, 0x83, 0x82, 0x81)
 """The top byte of a length, by the length modulo 8."""
 _SECTOR = 512
 _CHUNK = 1 << 20
+_GLIMPSE = 1 << 14
+"""Bytes that are read at a time where records are looked for."""
 _LONGEST_RECORD = (1 << 30) + (1 << 20)
 """The most that `max-request-bytes` may be, and room for what etcd wraps a request in."""
 _LONGEST_RECORD_HEAD = 18
@@ -132,7 +139,8 @@ def _segments(directory: Path, since: int = 0) -> tuple[tuple[Path, ...], str]:
 
 def _judged(reading: _Reading, damage: str) -> Log:
     log = reading.log()
-    return replace(log, damage=damage or log.damage or _contradiction(log))
+    damage = damage or log.damage or _contradiction(log)
+    return replace(log, damage=damage or (_hole(reading.end) if reading.end else ""))
 
 
 def _contradiction(log: Log) -> str:
@@ -169,7 +177,7 @@ def metadata(segment: Path) -> tuple[int, bytes]:
         with segment.open("rb") as file:
             for offset, buffer, start, end in islice(_frames(file), _HEAD_OF_SEGMENT):
                 kind, _, data = _unpacked(offset, buffer, start, end)
-                if kind == _METADATA:
+                if kind == METADATA:
                     return offset + _LENGTH.size + end - start - len(data), data
     except _Broken as broken:
         raise Corrupt(f"the write-ahead log is damaged: {broken} in {segment.name}") from None
@@ -189,9 +197,9 @@ def find(directory: Path, entry: re.Pattern[bytes], *, since: int = 0) -> tuple[
                 if len(found) == 1 and not entry.search(buffer, start, end):
                     continue  # most of a log goes by here
                 kind, _, data = _unpacked(*frame)
-                if kind != _ENTRY:
+                if kind != ENTRY:
                     continue
-                _, term, index = _numbers(data, 3)
+                term, index = position(data)
                 while found[-1][1] >= index > 0:
                     found.pop()
                 if entry.match(data):
@@ -208,14 +216,14 @@ def term_at(directory: Path, index: int) -> int:
     found = marked = commit = 0
     spans: dict[int, range] = {}  # the indices of each term's entries
     for kind, data in _records(directory, index):
-        if kind == _ENTRY:
-            _, term, at = _numbers(data, 3)
+        if kind == ENTRY:
+            term, at = position(data)
             spans[term] = range(min(at, spans[term].start) if term in spans else at, at + 1)
             if at <= index:
                 found, marked = term if at == index else 0, 0
-        elif kind == _STATE:
+        elif kind == STATE:
             _, _, commit = _numbers(data, 3)
-        elif kind == _SNAPSHOT:
+        elif kind == SNAPSHOT:
             at, term = _numbers(data, 2)
             if at == index:
                 marked = term
@@ -233,55 +241,74 @@ def _records(directory: Path, since: int) -> Iterator[tuple[int, bytes]]:
                 yield kind, data
 
 
-def behind(directory: Path, term: int, index: int) -> Iterator[tuple[int, bytes]]:
-    """Type and data of this entry's record and of those that follow it without a gap, whatever is damaged before it.
-
-    Each record has the checksum that the next one rolls on from, so a log can be checked from anywhere on. There is
-    nothing where the entry is not found, or was replaced. A `term` of 0 is any. Raises `OSError`.
-    """
-    first = None
-    for number, (kind, data) in enumerate(_remains(directory, index)):
-        if kind == _ENTRY and (entry := _numbers(data, 3))[2] <= index:
-            first = number if entry[2] == index and term in {0, entry[1]} else None
-    if first is not None:
-        yield from takewhile(lambda record: record[0], islice(_remains(directory, index), first, None))
-
-
-def last_entry(records: Iterable[tuple[int, bytes]]) -> tuple[int, int]:
-    """Term and index of the last entry among these records; zeros where there is none."""
-    last = deque((data for kind, data in records if kind == _ENTRY), maxlen=1)
-    _, term, index = _numbers(b"".join(last), 3)
+def position(entry: bytes) -> tuple[int, int]:
+    """Term and index of an entry."""
+    _, term, index = _numbers(entry, 3)
     return term, index
 
 
-def _remains(directory: Path, since: int) -> Iterator[tuple[int, bytes]]:
-    """As `_records`, past every damage; the type is 0 of a record that is not known to follow the one before."""
-    running = None
-    for path in segments_if_any(directory, since=since):
-        for kind, crc, data in _scattered(path):
-            follows = running is not None and crc == (running if kind == _CRC else extend(running, data))
-            if kind != _CRC or not follows:
-                yield kind if follows else 0, data
-            running = crc
+def remains(directory: Path, *, since: int = 0) -> Iterator[tuple[int, bytes] | None]:
+    """Type and data of the records, past every damage; None for one that is not known to follow the one before.
+
+    They begin with the segment that holds the entry `since`. Raises `OSError`.
+    """
+    return _linked(found for path in segments_if_any(directory, since=since) for found in _scattered(path))
 
 
-def _scattered(segment: Path) -> Iterator[tuple[int, int, bytes]]:
-    """Type, crc and data of whatever has the form of a record."""
+def _linked(
+    records: Iterable[tuple[int, int, bytes]], running: int | None = None
+) -> Iterator[tuple[int, bytes] | None]:
+    for kind, crc, data in records:
+        if running is None or crc != (running if kind == CRC else extend(running, data)):
+            yield None
+        elif kind != CRC:
+            yield kind, data
+        running = crc
+
+
+def _scattered(segment: Path, at: int = 0, until: float = inf) -> Iterator[tuple[int, int, bytes]]:
+    """Type, crc and data of whatever has the form of a record, looked for between these byte offsets.
+
+    What the disk does not give is passed, as any other damage is.
+    """
     with segment.open("rb") as file:
-        at = 0
-        while len(chunk := os.pread(file.fileno(), _CHUNK, at)) > 2 * _LENGTH.size:
-            heads = (found.start() - _LENGTH.size for found in _FRAME.finditer(chunk, _LENGTH.size))
-            head = next((head for head in heads if not head % _LENGTH.size), None)
-            if head is None:
-                at += max(len(chunk) - 2 * _LENGTH.size & ~7, _LENGTH.size)
-                continue
-            at = begin = file.seek(at + head)
-            with suppress(_Broken):
-                for frame in _frames(file):
-                    at = begin + frame[0]
-                    yield _unpacked(*frame)
-                    at += frame[3] - frame[2] + 7 & ~7
-            at += _LENGTH.size
+        until = min(until, file.seek(0, os.SEEK_END))
+        while at < until:
+            try:
+                chunk = os.pread(file.fileno(), _GLIMPSE + 2 * _LENGTH.size, at)
+                heads = (found.start() - _LENGTH.size for found in _FRAME.finditer(chunk, _LENGTH.size))
+                if (head := next((head for head in heads if not head % _LENGTH.size), None)) is None:
+                    at += _GLIMPSE
+                    continue
+                at = begin = file.seek(at + head)
+                with suppress(_Broken):
+                    for offset, buffer, start, end in _frames(file, _GLIMPSE):
+                        yield _unpacked(offset, buffer, start, end)
+                        at = begin + offset + _framed_size(end - start)
+                at += _LENGTH.size
+            except OSError as fault:
+                if fault.errno != errno.EIO:
+                    raise
+                at += _GLIMPSE
+
+
+def _framed_size(size: int) -> int:
+    return _LENGTH.size + (size + 7 & ~7)
+
+
+def _hole(end: End) -> str:
+    """What is wrong where a log seems to end here, and goes on; "" where it does not.
+
+    A power cut can leave a hole in the last write alone. A write is entries and then a HardState, and it is flushed
+    before the next begins (`Save` in wal.go): entry, HardState, entry behind a hole show that that had been flushed.
+    """
+    records = _linked(_scattered(end.segment, end.offset, end.offset + _CHUNK), end.crc)
+    if next(records, None) is not None:
+        return ""  # it is being written
+    kinds = (each[0] for each in records if each)
+    if ENTRY in kinds and STATE in kinds and ENTRY in kinds:  # each goes on where the one before was found
+        return f"the write-ahead log is damaged: a hole at byte {end.offset} in {end.segment.name}"
+    return ""
 
 
 class _Broken(Exception):
@@ -329,7 +356,7 @@ class _Reading:
         """Note where the sound records of this segment end, if it has any."""
         if self.last is not None and self.crc is not None:
             offset, _, start, end = self.last
-            self.end = End(path, offset + _LENGTH.size + (end - start + 7 & ~7), self.crc)
+            self.end = End(path, offset + _framed_size(end - start), self.crc)
         self.last = None
 
     def glance(self, path: Path) -> bool:
@@ -348,6 +375,7 @@ class _Reading:
             self.take(tail)
         except _Broken:
             return False
+        self.reach(path)
         return bool(self.entry)
 
     def take(self, frames: Iterable[_Frame]) -> None:
@@ -355,7 +383,7 @@ class _Reading:
         running = self.crc
         for frame in frames:
             kind, crc, data = _unpacked(*frame)
-            if kind != _CRC:
+            if kind != CRC:
                 running = extend(running or 0, data)
             elif running is None:
                 running = crc
@@ -363,11 +391,11 @@ class _Reading:
                 offset, buffer, start, end = frame
                 torn = _has_zero_sector(offset + _LENGTH.size, buffer[start:end])
                 raise _Broken(f"checksum mismatch at byte {offset}", torn=torn)
-            if kind == _ENTRY:
+            if kind == ENTRY:
                 self.entry = data
-            elif kind == _STATE:
+            elif kind == STATE:
                 self.state = data
-            elif kind != _CRC:
+            elif kind != CRC:
                 self.keep(kind, data, frame[0])
             self.crc, self.last = running, frame
         if running is None:
@@ -375,10 +403,10 @@ class _Reading:
 
     def keep(self, kind: int, data: bytes, offset: int) -> None:
         """Keep one of the rarer records. Raises `_Broken`."""
-        if kind == _SNAPSHOT:
+        if kind == SNAPSHOT:
             earlier = self.marks[-_GLANCE:] if self.entry is self.before_mark else []
             self.marks, self.before_mark = [*earlier, data], self.entry
-        elif kind == _METADATA and self.metadata in (b"", data):
+        elif kind == METADATA and self.metadata in (b"", data):
             self.metadata = data
         else:
             raise _Broken(f"a record that does not belong there at byte {offset}")
@@ -386,7 +414,7 @@ class _Reading:
     def log(self) -> Log:
         """Decode what was kept."""
         member, cluster = _numbers(self.metadata, 2)
-        _, last_term, last_index = _numbers(self.entry, 3)
+        last_term, last_index = position(self.entry)
         term, vote, commit = _numbers(self.state, 3)
         mark_index = mark_term = 0
         for mark in self.marks:
@@ -409,11 +437,11 @@ class _Reading:
         )
 
 
-def _frames(file: BinaryIO) -> Iterator[_Frame]:
+def _frames(file: BinaryIO, chunk: int = _CHUNK) -> Iterator[_Frame]:
     """Yield each frame up to the zeros or the end of the file. Raises `_Broken`."""
     buffer, at, base, wanted = b"", 0, 0, _LENGTH.size
     while True:
-        buffer, base, at = buffer[at:] + file.read(max(_CHUNK, wanted)), base + at, 0
+        buffer, base, at = buffer[at:] + file.read(max(chunk, wanted)), base + at, 0
         if len(buffer) < wanted:
             if buffer:
                 raise _Broken(f"a record cut short at byte {base}", torn=_is_cut(base, buffer))

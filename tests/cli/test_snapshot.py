@@ -166,6 +166,11 @@ async def test_a_manifest_that_means_nothing_is_passed_over_and_said(eco: Eco, c
     assert "n-late" not in result.stdout
     assert "passed over: the manifest snapshots/00000001/" in result.stderr
 
+    result = await eco("snapshot", "restore", "--newest", "--raw", config.parent / "db", "--config", config)
+
+    assert result.exit_code == 0
+    assert "passed over: the manifest snapshots/00000001/" in result.stderr
+
 
 # ------------------------------------------------------------------ verify
 

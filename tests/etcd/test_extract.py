@@ -50,7 +50,6 @@ class Bench(bench.Bench):
             binaries=self.binaries,
             progress=lambda *_: None,
             on_effect=on_effect,
-            election_ms=1000,
             spare=spare,
         )
 
@@ -153,7 +152,7 @@ async def test_without_our_record_the_tail_is_lost(each: Bench) -> None:
         assert end is not None
         member = leader.directory / "member"
         base = _base(member / "snap", None)
-        work = _Work(member, *base, each.home / "work", each.binaries, lambda *_: None, lambda _: None, 1000)
+        work = _Work(member, *base, each.home / "work", each.binaries, lambda *_: None, lambda _: None, replay.DEFAULTS)
         work.into.mkdir()
 
         held = await each.holds(await work.applied(log, end, log.commit, 0))
@@ -383,7 +382,7 @@ async def test_what_a_member_was_restored_with_is_not_left_out_when_its_database
         shutil.copy(before, database)
     elif lost == "made anew":
         with suppress(Corrupt):
-            await replay.replay(server.directory, 1, binaries=each.binaries, election_ms=1000, progress=lambda _: None)
+            await replay.replay(server.directory, 1, binaries=each.binaries, progress=lambda _: None)
 
     assert Holdings(member).look(running=False, whole=False)[0] is Data.DAMAGED
     with pytest.raises(Corrupt):
@@ -595,7 +594,7 @@ async def test_a_copy_never_answers_for_the_member_it_was_made_of(bench: Bench) 
             shutil.copytree(second.directory / "member", copy / "member")
             if disguised:
                 tail.disguise(copy / "member" / "wal")
-            argv = replay._argv(bench.binaries, copy, 1000)
+            argv = replay._argv(bench.binaries, copy, replay.DEFAULTS)
             async with leashed(argv, place=bench.home, log=copy / "log"):
                 acknowledged[disguised] = await bench.stored.is_acknowledged(leader, "mine", 3)
             for socket in bench.home.glob("*:1"):
@@ -968,8 +967,7 @@ async def with_a_tail(bench: Bench) -> Path:
 
 
 def spoil(member: Path, harm: Callable[[bytearray, int], None], key: str) -> None:
-    (segment,) = wal.segments(member / "wal")
-    with segment.open("r+b") as file:
+    with wal.segments(member / "wal")[0].open("r+b") as file:
         raw = bytearray(file.read(1 << 20))
         harm(raw, raw.index(key.encode()))
         file.seek(0)
@@ -1008,3 +1006,78 @@ async def test_a_damaged_log_goes_on_from_a_snapshot_that_lies_behind_the_damage
     (member / "snap" / "db").write_bytes(bytes(8192))
 
     assert set(TAIL) <= set(await bench.gone_on(member, bench.home / "spare.db"))
+
+
+async def test_what_lies_behind_a_damage_is_kept_into_the_next_segment(bench: Bench) -> None:
+    (server,) = bench.cluster(1)
+    async with serving([server], bench.client):
+        await bench.stored.put(server, *(f"key/{number}" for number in range(60)))
+        spare = await bench.saved(server)
+        while len(wal.segments(server.wal)) == 1:
+            await bench.stored.call(server, "KV.DeleteRange", "DeleteRangeRequest", key=b"x" * 1_000_000)
+        await bench.stored.put(server, *TAIL)
+        server.kill()
+    member = server.directory / "member"
+    shutil.copy(spare, member / "snap" / "db")
+    spoil(member, flipped, "key/20")
+
+    extracted = await bench.extract(member)
+
+    assert set(TAIL) <= set(await bench.holds(extracted.db))
+
+
+async def test_entries_that_were_replaced_are_not_applied_where_the_log_breaks_off_behind_them(bench: Bench) -> None:
+    servers = bench.cluster()
+    async with serving(servers, bench.client):
+        leader, *others = await leader_first(servers, bench.client)
+        await bench.stored.everything(leader)
+        for server in servers:
+            server.kill()
+        log = wal.read(leader.wal)
+        for _ in range(30):
+            put = tail.nested(4, tail.nested(1, b"never committed")) + b"\xa2\x06\x02\x08\x07"
+            appended(leader.directory / "member", put)
+        _, end = wal.read_to_end(leader.wal)
+        assert end is not None
+        for server in others:
+            server.start()
+        await others[0].served(bench.client)
+        await bench.stored.put(others[0], "acknowledged")
+        leader.start()
+        await leader.served(bench.client)
+        await bench.stored.everything(leader)
+        await wait_until(lambda: is_applied(leader), SECONDS, "the database holds the log")
+        leader.kill()
+    with end.segment.open("r+b") as file:
+        file.truncate(end.offset)
+
+    data, found = Holdings(leader.directory / "member").look(running=False, whole=True)
+    extracted = await bench.extract(leader.directory / "member")
+
+    assert (data, found.log.last_term > log.last_term) == (Data.DAMAGED, True)
+    assert set(await bench.holds(extracted.db)) == {"acknowledged"}
+    assert extracted.dropped
+
+
+async def test_a_learner_that_was_refused_as_one_too_many_is_refused_again(each: Bench) -> None:
+    (server,) = each.cluster(1)
+
+    async def learner(port: int) -> int:
+        urls = [f"http://127.0.0.1:{port}"]
+        added = await each.stored.call(server, "Cluster.MemberAdd", "MemberAddRequest", peerURLs=urls, isLearner=True)
+        return int(added.member.ID)
+
+    async with serving([server], each.client):
+        await each.stored.put(server, "early")
+        spare = await each.saved(server)
+        first = await learner(1)
+        with pytest.raises(Exception, match="too many learner"):
+            await learner(2)
+        await each.stored.call(server, "Cluster.MemberRemove", "MemberRemoveRequest", ID=first)
+        await each.stored.put(server, *TAIL)
+        server.kill()
+
+    extracted = await each.extract(server.directory / "member", spare=spare)
+
+    assert not any(member.is_learner for member in bolt.read(extracted.db).members)
+    assert set(TAIL) <= set(await each.holds(extracted.db))

@@ -168,8 +168,8 @@ CHOICES = (
     ),
     mutant(
         "a damaged log hides the database beside it",
-        "eco/etcd/asides.py",
-        "if applied <= (log.last_term, log.last_index):",
+        "eco/etcd/salvage.py",
+        "if not (damage := cut(log, database)):",
         "if True:",
         "tests/etcd/test_datadir_recovery.py::test_a_damaged_logs_data_reaches_as_far_as_its_database",
     ),

@@ -46,7 +46,7 @@ def test_images_do_not_outvote_who_was_never_off(images_are: str) -> None:
     told("abc", story)
 
 
-@pytest.mark.parametrize("later", [30, 31, 32, 33])
+@pytest.mark.parametrize("later", [0, 1, 30, 31, 32, 33])
 def test_old_images_do_not_elect_who_lacks_the_last_write(later: int) -> None:
     """c and d were never off, and one of them alone has what was acknowledged last; a and b are two of the three votes
     that a leader needs."""

@@ -59,6 +59,10 @@ def _show(view: ArchiveView, now: datetime) -> None:
         out.print(listing.table(view, now, out.width))
     else:
         warn("eco: the store holds no snapshot that can be restored from")
+    _passed_over(view)
+
+
+def _passed_over(view: ArchiveView) -> None:
     for because in sorted([*view.condemned.values(), *view.unread.values()]):
         warn(f"eco: passed over: {printable(because)}")
 
@@ -179,6 +183,8 @@ async def _restore(config: Config, wanted: _Wanted, target: restoring.Target, *,
     async with archive(config) as opened:
         view = await opened.look()
         chosen = wanted.among(view if wanted.name else await ours(view, config))
+        if not wanted.name:
+            _passed_over(view)
         with bars() as bar:
             if target.identity is None:
                 await restoring.to_file(opened, chosen, target.path, bar)

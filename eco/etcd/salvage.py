@@ -1,0 +1,106 @@
+"""What a log still gives that breaks off before the entry which its database has applied last.
+
+The database stands for all up to that entry, so only what follows it is needed. Each record has the checksum that the
+next one rolls on from, so a log can be checked from anywhere on. What follows is known by that entry itself, or by the
+next one where it has the same term: one leader wrote both (Raft 5.3). Nothing is taken across a later gap.
+
+Where the log breaks off, it may end in entries that were replaced since: its length says nothing, as its term comes
+first. The original is only ever read.
+"""
+
+from __future__ import annotations
+
+from itertools import chain, islice
+from typing import TYPE_CHECKING
+
+from google_crc32c import extend
+from msgspec import Struct
+from msgspec.structs import replace
+
+from eco.etcd import wal
+from eco.etcd.tail import fields, framed
+
+if TYPE_CHECKING:
+    from pathlib import Path
+
+    from eco.etcd.bolt import Database
+
+
+class _Run(Struct, frozen=True):
+    """Records without a gap, by their numbers in `wal.remains`. They go on from an entry of `term`, and `last` are
+    term and index of their last one."""
+
+    records: range
+    term: int
+    last: tuple[int, int]
+
+
+def cut(log: wal.Log, database: Database) -> str:
+    """The sentence that says that the log ends before what the database has applied; "" where it does not."""
+    term, index = max(log.last_term, log.snapshot_term), max(log.last_index, log.snapshot_index)
+    if database.consistent_index > index:
+        ends, applied = f"at index {index}", f"{database.consistent_index}"
+    elif database.term > term:
+        ends, applied = f"in term {term}", f"an entry of term {database.term}"
+    else:
+        return ""
+    return f"the write-ahead log ends {ends}, and the database has applied {applied}: the log was cut"
+
+
+def is_anothers(log: wal.Log, database: Database) -> bool:
+    """Whether the database is ahead of the log, and does not know the member whose log it is."""
+    members = {member.id for member in database.members}
+    return bool(cut(log, database) and log.member_id and members) and log.member_id not in members
+
+
+def reaching(directory: Path, log: wal.Log, database: Database) -> wal.Log:
+    """The log of `directory`; where it was cut, damaged, and with the last entry that database and salvage give.
+
+    Raises `OSError`.
+    """
+    if not (damage := cut(log, database)):
+        return log
+    applied = (database.term or log.last_term, database.consistent_index)  # etcd 3.4 does not write the term down
+    run = _following(directory, database)
+    term, index = max((log.last_term, log.last_index), run.last if run else applied)
+    return replace(log, last_term=term, last_index=index, damage=log.damage or damage)
+
+
+def write(directory: Path, database: Database, into: Path) -> bool:
+    """Write into a new directory a sound log of what follows the database; False where nothing tells.
+
+    The database's own last entry is an empty one in it. Raises `OSError`.
+    """
+    index = database.consistent_index
+    whose = next((each for each in wal.remains(directory) if each and each[0] == wal.METADATA), None)
+    if whose is None or (run := _following(directory, database)) is None:
+        return False
+    head = [(wal.CRC, b""), whose, (wal.SNAPSHOT, fields(0, 0)), (wal.ENTRY, fields(0, run.term, index))]
+    records = islice(wal.remains(directory, since=index), run.records.start, run.records.stop)
+    into.mkdir(mode=0o700, parents=True)
+    with (into / f"{0:016x}-{0:016x}.wal").open("xb") as file:
+        crc = 0
+        for kind, data in chain(head, (each for each in records if each and each[0] != wal.METADATA)):
+            crc = extend(crc, data)
+            file.write(framed(kind, crc, data))
+    return True
+
+
+def _following(directory: Path, database: Database) -> _Run | None:
+    """What follows the database's last entry; None where that is not found, or was replaced."""
+    index = database.consistent_index
+    first, end, term, last = None, -1, 0, (0, 0)
+    for number, record in enumerate(wal.remains(directory, since=index)):
+        if record is None:
+            continue
+        if record[0] == wal.ENTRY:
+            entry = wal.position(record[1])
+            if entry[1] == index and database.term in {0, entry[0]}:
+                first, end, term = number + 1, number, entry[0]
+            elif entry == (database.term, index + 1):
+                first, end, term = number, number, entry[0]
+            elif entry[1] <= index:
+                first = None
+            last = entry if end == number else last
+        end += end == number
+    return None if first is None else _Run(range(first, end), term, last)
