@@ -106,10 +106,7 @@ def _world(
     credentials = _own(config, registry, data)
     child = EtcdProcess(data.path, on_exit=wake)
     speaking = Speaking(me, config.etcd, child.look)
-    learners = config.etcd.extra_flags.get("max-learners", "")
-    tools = EtcdTools(
-        binaries, round(config.etcd.election_timeout * 1000), int(learners) if learners.isdecimal() else 1
-    )
+    tools = EtcdTools(binaries, round(config.etcd.election_timeout * 1000), tuple(config.etcd.extra_flags.items()))
     world = World(
         me=me,
         cluster=config.cluster,

@@ -74,7 +74,7 @@ class EtcdTools(Struct, frozen=True):
 
     binaries: Binaries
     election_ms: int
-    max_learners: int = 1
+    extra: tuple[tuple[str, str], ...] = ()
 
     async def extract(
         self, member: Path, into: Path, progress: Progress, spare: Path | None = None
@@ -83,7 +83,7 @@ class EtcdTools(Struct, frozen=True):
         from eco.etcd.extract import extract  # noqa: PLC0415 - see above
         from eco.etcd.replay import Applying  # noqa: PLC0415 - see above
 
-        applying = Applying(self.election_ms, self.max_learners)
+        applying = Applying(self.election_ms, dict(self.extra))
         return await extract(member, into, binaries=self.binaries, progress=progress, applying=applying, spare=spare)
 
     async def restore(self, db: Path, into: Path, job: Job, *, lossy: bool, progress: Progress) -> restore.Restored:

@@ -100,11 +100,10 @@ async def extract(  # noqa: PLR0913 - what to read, where to, with what, and who
     """Make of `member`, which no etcd runs on, a database in `into`, whose content is removed first.
 
     `into` should be on the same filesystem, which may then share the bytes, and needs as much room
-    as `member`, otherwise. Where the database holds the log already, nothing is copied.
-    `progress` is told a stage
-    ("read", "copy", "apply") and the share of it that is done. The result is not flushed to the disk, for
-    it is a draft: what is made of it is, and after a power cut this is done again. `spare` is a database to begin from
-    in place of the member's own.
+    as `member`, otherwise. Where the database holds the log already, nothing is copied. `applying` are the cluster's
+    own settings. `progress` is told a stage ("read", "copy", "apply") and the share of it that is done. The result is
+    not flushed to the disk, for it is a draft: what is made of it is, and after a power cut this is done again.
+    `spare` is a database to begin from in place of the member's own.
 
     Raises `Corrupt` when there is no database that opens, or the log does not go on from the spare one, and
     `Unavailable` when the disk, the machine
@@ -175,13 +174,13 @@ class _Work(Struct, frozen=True):
         """As much of the log as etcd applies. `since` is the index of etcd's newest snapshot."""
         held = self.database.consistent_index
         faults: dict[str, None] = {}
-        index, reached = log.last_index, held
+        index, reached, roomy = log.last_index, held, replace(self, applying=self.applying.with_room())
         while index > held:
             # Should etcd's newest snapshot be broken, it takes an older one, if the log goes back to that; else one is
             # made of the database.
-            for start in dict.fromkeys((since, 0, held)):
+            for work, start in (*((self, start) for start in dict.fromkeys((since, 0, held))), (roomy, since)):
                 try:
-                    db = await self.applied(log, end, index, start)
+                    db = await work.applied(log, end, index, start)
                 except Corrupt as fault:
                     faults[str(fault)] = None
                     await _control(fault, self.database, self.member, self.into, self.binaries)
@@ -240,13 +239,12 @@ class _Work(Struct, frozen=True):
     async def replayed(self, home: Path, database: Path, index: int, election_ms: int) -> None:
         """Run etcd on the copy. That it ends by itself is fine where the log's last word removes it."""
         self.progress("apply", 0.0)
-        learners = sum(member.is_learner for member in self.database.members)  # with room for fewer, etcd refuses
         try:
             await replay(
                 home,
                 index,
                 binaries=self.binaries,
-                applying=Applying(election_ms, max(self.applying.max_learners, learners)),
+                applying=replace(self.applying, election_ms=election_ms),
                 progress=lambda reached: self.progress("apply", min(1.0, reached / index)),
             )
         except Removed:

@@ -83,7 +83,7 @@ def database(pages: Pages, newest: Callable[[bytes], int]) -> Database:
         revision=max(1, last, finished, scheduled),
         compacted=finished,
         consistent_index=_number(meta, INDEX),
-        term=_number(meta, TERM),
+        term=0 if version.startswith(b"3.4.") else _number(meta, TERM),  # 3.4 leaves that of a later etcd as it is
         members=tuple(sorted((_member(*item) for item in items(MEMBERS)), key=lambda member: member.id)),
         voters=_voters(meta[CONFIGURATION]) if CONFIGURATION in meta else (),
         alarms=tuple(sorted(_alarm(key) for key, _ in items(ALARM))),

@@ -15,7 +15,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, BinaryIO, TypeAlias
 
 from eco.etcd import bolt
-from eco.etcd.facts import CLUSTER, KEY, MEMBERS, META, REMOVED
+from eco.etcd.facts import CLUSTER, KEY, MEMBERS, META, REMOVED, TERM
 from eco.etcd.pages import (
     BRANCH,
     BRANCH_ELEMENT,
@@ -52,7 +52,10 @@ def excerpt(db: Path, to: Path) -> None:
         buckets = pages.buckets()
         draft = _Draft(file, pages.meta._replace(pages=FIRST))
         last = pages.edge(KEY, buckets[KEY])[-1].keys[-1:] if KEY in buckets else []
-        small = {name: draft.bucket(pages.items(name, buckets[name])) for name in _KEPT if name in buckets}
+        kept = {name: dict(pages.items(name, buckets[name])) for name in _KEPT if name in buckets}
+        if TERM in kept.get(META, ()):  # the tool of 3.4 would leave that of the old cluster, and 3.6 needs one
+            kept[META][TERM] = (1).to_bytes(8)
+        small = {name: draft.bucket(items.items()) for name, items in kept.items()}
         empty = dict.fromkeys(_EMPTIED, draft.bucket(()))
         draft.commit({**small, **empty, KEY: draft.bucket((key, b"") for key in last)})
 

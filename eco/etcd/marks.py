@@ -27,6 +27,8 @@ from eco.etcd.tail import fields, framed, nested, numeric
 if TYPE_CHECKING:
     from pathlib import Path
 
+    from eco.core.model import Member
+
 SPEAKS_V2, DIES_OF_V2 = (3, 6), (3, 7)
 """The last minor version that reads such requests, and the first that does not."""
 
@@ -89,10 +91,15 @@ def rewind(copy: Path, end: wal.End, held: bolt.Database) -> wal.End:
         raise Corrupt(f"the log does not go on from entry {index}")
     # snappb.Snapshot {1: crc, 2: data} holds
     # raftpb.Snapshot {1: data, 2: metadata {1: ConfState {1: voters, 2: learners}, 2: index, 3: term}}
-    state = b"".join(numeric(2 if member.is_learner else 1, int(member.id, 16)) for member in held.members)
+    state = b"".join(numeric(2 if _learns(member, held) else 1, int(member.id, 16)) for member in held.members)
     data = nested(1, _store(held)) + nested(2, nested(1, state) + numeric(2, index) + numeric(3, term))
     (copy / "snap" / f"{term:016x}-{index:016x}.snap").write_bytes(fields(extend(0, data)) + nested(2, data))
     return _mark(end, term, index)
+
+
+def _learns(member: Member, held: bolt.Database) -> bool:
+    """Up to 3.5.19 the list of members goes on calling a promoted one a learner (etcd issue 19557)."""
+    return member.is_learner and member.id not in held.voters
 
 
 def _store(held: bolt.Database) -> bytes:
@@ -104,7 +111,8 @@ def _store(held: bolt.Database) -> bytes:
         return {"Path": path or "/", "Children": {name: node(f"{path}/{name}", it) for name, it in content.items()}}
 
     members = {
-        m.id: {"raftAttributes": json.dumps({"peerURLs": m.peer_urls, "isLearner": m.is_learner})} for m in held.members
+        m.id: {"raftAttributes": json.dumps({"peerURLs": m.peer_urls, "isLearner": _learns(m, held)})}
+        for m in held.members
     }
     version = {"version": held.cluster_version} if held.cluster_version else {}
     return json.dumps({"Root": node("", {"0": {"members": members, **version}, "1": {}})}).encode()

@@ -27,7 +27,8 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from msgspec import Struct
+from msgspec import Struct, field
+from msgspec.structs import replace
 
 from eco.core.model import Exit
 from eco.errors import Corrupt, EcoError, Unavailable
@@ -38,7 +39,7 @@ from eco.etcd.leashed import end, leashed
 
 if TYPE_CHECKING:
     from asyncio.subprocess import Process
-    from collections.abc import Callable, Iterator
+    from collections.abc import Callable, Iterator, Mapping
 
     from eco.etcd.install import Binaries
 
@@ -51,6 +52,9 @@ STALL = 60.0
 LONGEST_ELECTION = 50_000
 """Milliseconds that etcd takes for an election time-out, at most."""
 
+_DECISIVE = ("max-learners", "experimental-enable-lease-checkpoint", "experimental-enable-lease-checkpoint-persist")
+"""A learner too many is refused only when its entry is applied, and later entries rest on that. Without the others,
+3.5 does not write down that a lease was renewed."""
 _PAUSE = 0.01
 _ANSWER = 5.0
 _LONGEST_PATH = 90
@@ -64,14 +68,17 @@ class Removed(Corrupt):
 
 
 class Applying(Struct, frozen=True):
-    """The settings by which etcd makes one thing or another of the same entry; they have to be the cluster's own.
+    """The cluster's own settings, by some of which etcd makes one thing or another of the same entry.
 
-    A lease lasts at least 1.5 election time-outs. A learner too many is refused only when its entry is applied, and
-    later entries rest on that. The defaults are etcd's.
+    A lease lasts at least 1.5 election time-outs. `extra` are a user's further flags, of which `_DECISIVE` count.
     """
 
     election_ms: int = 1000
-    max_learners: int = 1
+    extra: Mapping[str, str] = field(default_factory=dict)
+
+    def with_room(self) -> Applying:
+        """The same with room for any number of learners, as the cluster may once have had."""
+        return replace(self, extra={**self.extra, "max-learners": "1024"})
 
 
 DEFAULTS = Applying()
@@ -107,13 +114,13 @@ def _argv(binaries: Binaries, data: Path, applying: Applying) -> list[str]:
         "backend-batch-limit": 1,
         "quota-backend-bytes": -1,
         "snapshot-count": 1 << 40,
-        "max-learners": applying.max_learners,
         "max-snapshots": 0,
         "max-wals": 0,
         "logger": "zap",
         "log-outputs": "stderr",
         "log-level": "warn",
         "unsafe-no-fsync": "true",
+        **{name: applying.extra[name] for name in _DECISIVE if name in applying.extra},
     }
     return [str(binaries.etcd), *(f"--{name}={it}" for name, it in given.items() if knows(binaries.version, name))]
 

@@ -40,7 +40,7 @@ def cut(log: wal.Log, database: Database) -> str:
     term, index = max(log.last_term, log.snapshot_term), max(log.last_index, log.snapshot_index)
     if database.consistent_index > index:
         ends, applied = f"at index {index}", f"{database.consistent_index}"
-    elif database.term > term:
+    elif database.term > term > 1:  # a restore writes term 1, and may leave the database's as it was
         ends, applied = f"in term {term}", f"an entry of term {database.term}"
     else:
         return ""
@@ -69,10 +69,12 @@ def reaching(directory: Path, log: wal.Log, database: Database) -> wal.Log:
 def write(directory: Path, database: Database, into: Path) -> bool:
     """Write into a new directory a sound log of what follows the database; False where nothing tells.
 
-    The database's own last entry is an empty one in it. Raises `OSError`.
+    The database's own last entry is an empty one in it. Where no segment says whose the log is, it becomes any
+    voter's: each applies it alike. Raises `OSError`.
     """
     index = database.consistent_index
     whose = next((each for each in wal.remains(directory) if each and each[0] == wal.METADATA), None)
+    whose = whose or next(((wal.METADATA, fields(id_, id_)) for id_ in (int(it, 16) for it in database.voters)), None)
     if whose is None or (run := _following(directory, database)) is None:
         return False
     head = [(wal.CRC, b""), whose, (wal.SNAPSHOT, fields(0, 0)), (wal.ENTRY, fields(0, run.term, index))]

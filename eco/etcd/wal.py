@@ -302,13 +302,15 @@ def _hole(end: End) -> str:
     A power cut can leave a hole in the last write alone. A write is entries and then a HardState, and it is flushed
     before the next begins (`Save` in wal.go): entry, HardState, entry behind a hole show that that had been flushed.
     """
-    records = _linked(_scattered(end.segment, end.offset, end.offset + _CHUNK), end.crc)
-    if next(records, None) is not None:
-        return ""  # it is being written
-    kinds = (each[0] for each in records if each)
-    if ENTRY in kinds and STATE in kinds and ENTRY in kinds:  # each goes on where the one before was found
-        return f"the write-ahead log is damaged: a hole at byte {end.offset} in {end.segment.name}"
-    return ""
+
+    def behind() -> Iterator[tuple[int, bytes] | None]:
+        return _linked(_scattered(end.segment, end.offset, end.offset + _CHUNK), end.crc)
+
+    kinds = (each[0] for each in behind() if each)
+    goes_on = all(kind in kinds for kind in (ENTRY, STATE, ENTRY))  # each is looked for behind the one before
+    if not goes_on or next(behind(), None):  # or it is being written
+        return ""
+    return f"the write-ahead log is damaged: a hole at byte {end.offset} in {end.segment.name}"
 
 
 class _Broken(Exception):

@@ -1059,20 +1059,21 @@ async def test_entries_that_were_replaced_are_not_applied_where_the_log_breaks_o
     assert extracted.dropped
 
 
+async def learner(bench: Bench, server: Server, port: int) -> int:
+    """The id of a new learner, which never starts."""
+    urls = [f"http://127.0.0.1:{port}"]
+    added = await bench.stored.call(server, "Cluster.MemberAdd", "MemberAddRequest", peerURLs=urls, isLearner=True)
+    return int(added.member.ID)
+
+
 async def test_a_learner_that_was_refused_as_one_too_many_is_refused_again(each: Bench) -> None:
     (server,) = each.cluster(1)
-
-    async def learner(port: int) -> int:
-        urls = [f"http://127.0.0.1:{port}"]
-        added = await each.stored.call(server, "Cluster.MemberAdd", "MemberAddRequest", peerURLs=urls, isLearner=True)
-        return int(added.member.ID)
-
     async with serving([server], each.client):
         await each.stored.put(server, "early")
         spare = await each.saved(server)
-        first = await learner(1)
+        first = await learner(each, server, 1)
         with pytest.raises(Exception, match="too many learner"):
-            await learner(2)
+            await learner(each, server, 2)
         await each.stored.call(server, "Cluster.MemberRemove", "MemberRemoveRequest", ID=first)
         await each.stored.put(server, *TAIL)
         server.kill()
@@ -1081,3 +1082,31 @@ async def test_a_learner_that_was_refused_as_one_too_many_is_refused_again(each:
 
     assert not any(member.is_learner for member in bolt.read(extracted.db).members)
     assert set(TAIL) <= set(await each.holds(extracted.db))
+
+
+async def test_a_log_whose_head_is_destroyed_goes_on_from_its_database(each: Bench) -> None:
+    member = await with_a_tail(each)
+    spoil(member, lambda raw, _: zeroed(raw, 0), "key/20")
+
+    assert set(TAIL) <= set(await each.holds((await each.extract(member)).db))
+
+
+async def test_a_log_is_applied_that_was_written_with_room_for_more_learners(bench: Bench) -> None:
+    (server,) = bench.cluster(1, "--max-learners=2")
+    async with serving([server], bench.client):
+        await bench.stored.put(server, "early")
+        for port in (1, 2):
+            await learner(bench, server, port)
+        spare = await bench.saved(server)
+        await bench.stored.put(server, *TAIL)
+        server.kill()
+
+    assert set(TAIL) <= set(await bench.gone_on(server.directory / "member", spare))
+
+
+def test_the_copy_gets_those_of_a_users_flags_that_decide_what_an_entry_does(bench: Bench) -> None:
+    applying = replay.Applying(extra={"max-learners": "2", "enable-pprof": "true"})
+
+    argv = replay._argv(bench.binaries, bench.home, applying)
+
+    assert set(argv) - set(replay._argv(bench.binaries, bench.home, replay.DEFAULTS)) == {"--max-learners=2"}

@@ -6,11 +6,12 @@ import shutil
 from typing import TYPE_CHECKING
 
 import pytest
+from msgspec.structs import replace
 
 from eco.errors import Unavailable
 from eco.etcd import bolt, install, wal
 from eco.etcd.extract import How, extract
-from eco.etcd.marks import leave_v2_behind
+from eco.etcd.marks import leave_v2_behind, rewind, snapshots
 from tests.etcd.servers import Server, serving, until
 from tests.etcd.stored import fingerprint
 
@@ -100,3 +101,16 @@ async def test_37_extracts_the_whole_log_of_36_that_35_began(bench: Bench, tmp_p
     extracted = await extract(member, tmp_path / "work", binaries=etcd(7), progress=lambda *_: None)
 
     assert (extracted.how, extracted.kept_index) == (How.WHOLE, wal.read(server.wal).last_index)
+
+
+async def test_a_voter_that_an_old_database_calls_a_learner_is_rewound_to_as_a_voter(bench: Bench) -> None:
+    server = await went_through(bench, 5)
+    member = server.directory / "member"
+    held, (_, end) = bolt.read(member / "snap" / "db"), wal.read_to_end(server.wal)
+    assert end is not None
+
+    def snapshot(database: bolt.Database) -> bytes:
+        rewind(member, end, database)
+        return snapshots(member, held.consistent_index)[held.consistent_index].read_bytes()
+
+    assert snapshot(replace(held, members=(replace(held.members[0], is_learner=True),))) == snapshot(held)

@@ -159,3 +159,9 @@ def with_a_hole(writes: int) -> Writer:
 def test_zeros_that_a_later_write_lies_behind_are_no_torn_write(tmp_path: Path, *, whole: bool) -> None:
     assert "a hole at byte" in wal.read(with_a_hole(1).save(tmp_path), whole=whole).damage
     assert not wal.read(with_a_hole(0).save(tmp_path), whole=whole).damage
+
+
+def test_the_term_that_an_old_tool_leaves_in_a_restored_database_cuts_no_log() -> None:
+    restored = wal.Log("a", "c", last_term=1, last_index=1, snapshot_term=1, snapshot_index=1)
+
+    assert not salvage.cut(restored, Database(revision=2, term=7, consistent_index=1))

@@ -1005,22 +1005,22 @@ FOUND = (
     mutant(
         "found: a log that ends in replaced entries is as long as it seems",
         "eco/etcd/salvage.py",
-        "elif database.term > term:",
+        "elif database.term > term > 1:",
         "elif False:",
         "tests/etcd/test_salvage.py",
     ),
     mutant(
         "found: zeros in the middle of a log pass for its end",
         "eco/etcd/wal.py",
-        "if ENTRY in kinds and",
-        "if False and",
+        "if not goes_on or",
+        "if True or",
         "tests/etcd/test_salvage.py",
     ),
     mutant(
         "found: a copy takes in a learner that its cluster has refused",
         "eco/etcd/replay.py",
-        "applying.max_learners,",
-        "1 << 10,",
+        '"max-wals": 0,',
+        '"max-wals": 0, "max-learners": 9,',
         "tests/etcd/test_extract.py::test_a_learner_that_was_refused_as_one_too_many_is_refused_again[3.6.14]",
     ),
 )
