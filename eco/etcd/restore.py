@@ -132,11 +132,12 @@ async def restore(  # noqa: PLR0913 - whose data it becomes has that many parts
 
 
 def _tool(binaries: Binaries) -> Path:
-    if tool := binaries.etcdutl or binaries.etcdctl:
+    """From 3.6 on, an etcdctl that restores is an older one, and etcd dies of the members that it leaves."""
+    if tool := binaries.etcdutl or (binaries.etcdctl if binaries.version < (3, 6) else None):
         return tool
     raise Unavailable(
-        f"neither etcdutl nor etcdctl lies beside {binaries.etcd} or in PATH, and nothing else restores a snapshot: "
-        "run `eco etcd install`, or install the distribution's package (etcd-client on Debian, etcd elsewhere)"
+        f"no etcdutl (or etcdctl, before 3.6) lies beside {binaries.etcd} or in PATH, and nothing else restores a "
+        "snapshot: run `eco etcd install`, or install the tools of this etcd's version"
     )
 
 

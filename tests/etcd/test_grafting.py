@@ -137,7 +137,7 @@ def test_an_excerpt_has_the_last_key_and_no_value_and_no_member(tmp_path: Path) 
 
     assert contents(tmp_path / "excerpt") == {
         b"key": [(revision(8), b"")],
-        b"meta": [(key, (1).to_bytes(8) if key == b"term" else value) for key, value in facts()],
+        b"meta": [(b"term", (1).to_bytes(8)) if item[0] == b"term" else item for item in facts()],
         b"members": [],
         b"members_removed": [],
     }

@@ -192,7 +192,7 @@ async def test_a_tool_that_cannot_raise_the_revision_does_the_rest_and_it_is_sai
 
 async def test_without_a_tool_nothing_is_restored_and_it_is_said_what_to_install(bench: Bench) -> None:
     db = await bench.snapshot()
-    bench.binaries = replace(bench.binaries, etcdutl=None, etcdctl=None)
+    bench.binaries = replace(bench.binaries, etcdutl=None)
 
     with pytest.raises(Unavailable, match=r"etcdctl.*eco etcd install"):
         await bench.restore(db, bench.fresh())
