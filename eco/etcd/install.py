@@ -79,6 +79,11 @@ class Binaries(Struct, frozen=True):
     etcdutl: Path | None
     version: Version
 
+    @property
+    def restorer(self) -> Path | None:
+        """What restores a snapshot. From 3.6 on, an etcdctl that does is an older one, and etcd dies of its members."""
+        return self.etcdutl or (self.etcdctl if self.version < (3, 6) else None)
+
 
 # ---------------------------------------------------------------- finding
 

@@ -32,7 +32,6 @@ if TYPE_CHECKING:
 SPEAKS_V2, DIES_OF_V2 = (3, 6), (3, 7)
 """The last minor version that reads such requests, and the first that does not."""
 
-_MARK = 5
 _END = bytes(8)
 """No length: here the log ends, whatever an earlier power cut has left behind it."""
 _SNAPSHOT = re.compile(r"[0-9a-f]{16}-[0-9a-f]{16}\.snap")
@@ -122,7 +121,7 @@ def _mark(end: wal.End, term: int, index: int) -> wal.End:
     """Append a snapshot mark, on the disk when it returns; gives the new end."""
     mark = fields(index, term)
     crc = extend(end.crc, mark)
-    record = framed(_MARK, crc, mark)
+    record = framed(wal.SNAPSHOT, crc, mark)
     with end.segment.open("r+b") as file:
         file.seek(end.offset)
         file.write(record + _END)

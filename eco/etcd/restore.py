@@ -132,8 +132,7 @@ async def restore(  # noqa: PLR0913 - whose data it becomes has that many parts
 
 
 def _tool(binaries: Binaries) -> Path:
-    """From 3.6 on, an etcdctl that restores is an older one, and etcd dies of the members that it leaves."""
-    if tool := binaries.etcdutl or (binaries.etcdctl if binaries.version < (3, 6) else None):
+    if tool := binaries.restorer:
         return tool
     raise Unavailable(
         f"no etcdutl (or etcdctl, before 3.6) lies beside {binaries.etcd} or in PATH, and nothing else restores a "

@@ -69,13 +69,10 @@ def reaching(directory: Path, log: wal.Log, database: Database) -> wal.Log:
 def write(directory: Path, database: Database, into: Path) -> bool:
     """Write into a new directory a sound log of what follows the database; False where nothing tells.
 
-    The database's own last entry is an empty one in it. Where no segment says whose the log is, it becomes any
-    voter's: each applies it alike. Raises `OSError`.
+    The database's own last entry is an empty one in it. Raises `OSError`.
     """
     index = database.consistent_index
-    whose = next((each for each in wal.remains(directory) if each and each[0] == wal.METADATA), None)
-    whose = whose or next(((wal.METADATA, fields(id_, id_)) for id_ in (int(it, 16) for it in database.voters)), None)
-    if whose is None or (run := _following(directory, database)) is None:
+    if (run := _following(directory, database)) is None or (whose := _whose(directory, database)) is None:
         return False
     head = [(wal.CRC, b""), whose, (wal.SNAPSHOT, fields(0, 0)), (wal.ENTRY, fields(0, run.term, index))]
     records = islice(wal.remains(directory, since=index), run.records.start, run.records.stop)
@@ -86,6 +83,13 @@ def write(directory: Path, database: Database, into: Path) -> bool:
             crc = extend(crc, data)
             file.write(framed(kind, crc, data))
     return True
+
+
+def _whose(directory: Path, database: Database) -> tuple[int, bytes] | None:
+    """The record that says whose the log is. Where no segment has it, it becomes any voter's: each applies it alike."""
+    own = (each for each in wal.remains(directory) if each and each[0] == wal.METADATA)
+    voters = ((wal.METADATA, fields(int(voter, 16), int(voter, 16))) for voter in database.voters)
+    return next(chain(own, voters), None)
 
 
 def _following(directory: Path, database: Database) -> _Run | None:

@@ -48,7 +48,7 @@ def etcd(config: Config) -> Iterator[Finding]:
         yield wrong("etcd", str(problem), "correct the configuration")
     if found.version.warning:
         yield advice("etcd", found.version.warning, "eco etcd install")
-    if found.etcdutl is None and (found.etcdctl is None or found.version >= (3, 6)):
+    if found.restorer is None:
         yield wrong(
             "etcd", f"no etcdutl lies beside {found.etcd}: nothing can be restored or defragmented", "eco etcd install"
         )
