@@ -39,7 +39,7 @@ from eco.etcd import bolt, marks, salvage, tail, wal
 from eco.etcd.copies import copy, in_thread
 from eco.etcd.durable import Durable, explained, is_dir
 from eco.etcd.holdings import SENT
-from eco.etcd.replay import DEFAULTS, LONGEST_ELECTION, Applying, Removed, replay
+from eco.etcd.replay import DEFAULTS, Applying, replay
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator
@@ -48,7 +48,6 @@ if TYPE_CHECKING:
     from eco.etcd.bolt import Database
     from eco.etcd.install import Binaries
 
-_TRIES = 3
 _MINOR = rb"3\.([1-9]\d?)\.\d"
 _DECIDED = re.compile(rb"(?:\xa2\x51.\n.|\n/0/version\x22.)" + _MINOR, re.DOTALL)
 """An entry by which members decide on their cluster's version: `ClusterVersionSetRequest`, and what 3.5 writes."""
@@ -223,33 +222,20 @@ class _Work(Struct, frozen=True):
     async def applied(self, log: wal.Log, end: wal.End, index: int, since: int) -> Path:
         """Apply the log up to `index` to a copy, and give its database. Raises `Corrupt` when etcd dies of it."""
         home = self.into / "copy"
-        database = home / MEMBER / DATABASE
-        for election_ms in (self.applying.election_ms, *[LONGEST_ELECTION] * (_TRIES - 1)):
-            files = await in_thread("listing files", self._files, home, since, end)
-            await copy(files, lambda share: self.progress("copy", share))
-            self.on_effect("extract.commit")
-            await in_thread("writing the log", self._prepare, home / "member", log, end, index, since)
-            self.on_effect("extract.apply")
-            await self.replayed(home, database, index, election_ms)
-            reached = (await in_thread("reading the database", _read, database)).consistent_index
-            if reached <= index:
-                return await self.kept(database)
-        raise Unavailable("the copy elected itself before its log was applied: this machine is too slow by far")
-
-    async def replayed(self, home: Path, database: Path, index: int, election_ms: int) -> None:
-        """Run etcd on the copy. That it ends by itself is fine where the log's last word removes it."""
+        files = await in_thread("listing files", self._files, home, since, end)
+        await copy(files, lambda share: self.progress("copy", share))
+        self.on_effect("extract.commit")
+        await in_thread("writing the log", self._prepare, home / "member", log, end, index, since)
+        self.on_effect("extract.apply")
         self.progress("apply", 0.0)
-        try:
-            await replay(
-                home,
-                index,
-                binaries=self.binaries,
-                applying=replace(self.applying, election_ms=election_ms),
-                progress=lambda reached: self.progress("apply", min(1.0, reached / index)),
-            )
-        except Removed:
-            if _read(database).consistent_index < index:
-                raise
+        await replay(
+            home,
+            index,
+            binaries=self.binaries,
+            applying=self.applying,
+            progress=lambda reached: self.progress("apply", min(1.0, reached / index)),
+        )
+        return await in_thread("moving the database", self._keep, home / MEMBER / DATABASE)
 
     def _files(self, home: Path, since: int, end: wal.End) -> list[tuple[Path, Path]]:
         """What is to be copied where to, the directories made: the log, the database, and etcd's snapshots up to it."""
@@ -275,11 +261,8 @@ class _Work(Struct, frozen=True):
                 marks.leave_v2_behind(copied)
             tail.disguise(directory)
 
-    async def kept(self, database: Path) -> Path:
-        """Keep this database alone."""
-        return await in_thread("moving the database", self._keep, database)
-
     def _keep(self, database: Path) -> Path:
+        """Keep this database alone."""
         self.durable.rename("extract.keep", database, self.into / "db")
         with explained(self.into):
             for path in self.into.iterdir():

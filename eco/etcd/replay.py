@@ -1,16 +1,14 @@
 """etcd on a copy of its data, alone, until it has applied what its log says is committed.
 
 etcd applies committed entries the moment it starts, before it has a leader or a client. So it is
-started on the copy as the ordinary member that it was, hears and reaches nobody, and is killed when
+started on the copy as usual, hears and reaches nobody, and is killed when
 its metrics tell that the last entry is applied. That it never leads is what makes the result exact:
 no lease expires, no version is raised, no member changes; the database is the log applied, no less
 and no more. (`--force-new-cluster` would lead, extend and end leases, append entries of its own, and
 panics on a learner's data, for it removes the last voter.)
 
-Nobody reaches it: it listens on unix sockets in a private directory. Nobody hears it: its log has the
-cluster id of no cluster (`eco.etcd.tail.disguise`), so its old peers refuse it. It waits one election
-time-out before it votes for itself, which is in vain for a member of several. The only voter of its
-cluster would then lead; who runs one sees that by a consistent index above the last entry's.
+Nobody reaches it: it listens on unix sockets in a private directory. Nobody hears it, and it stands for no
+election: its log has the ids of no cluster and no member (`eco.etcd.tail.disguise`).
 
 With `--backend-batch-limit=1` etcd commits to its database after each change, so that nothing is in
 memory alone when it is killed; it stops cleanly only once it has led. The quota is off, lest it refuse
@@ -31,7 +29,7 @@ from msgspec import Struct, field
 from msgspec.structs import replace
 
 from eco.core.model import Exit
-from eco.errors import Corrupt, EcoError, Unavailable
+from eco.errors import Corrupt, Unavailable
 from eco.etcd.durable import explained
 from eco.etcd.exits import UNEXPLAINED
 from eco.etcd.flags import knows
@@ -49,22 +47,16 @@ START = 300.0
 STALL = 60.0
 """Seconds without progress after which etcd counts as stuck."""
 
-LONGEST_ELECTION = 50_000
-"""Milliseconds that etcd takes for an election time-out, at most."""
-
 _DECISIVE = ("max-learners", "experimental-enable-lease-checkpoint", "experimental-enable-lease-checkpoint-persist")
 """A learner too many is refused only when its entry is applied, and later entries rest on that. Without the others,
 3.5 does not write down that a lease was renewed."""
+_OF_THE_MACHINE = (Exit.DISK, Exit.IO_ERROR, Exit.PORT_BUSY)
 _PAUSE = 0.01
 _ANSWER = 5.0
 _LONGEST_PATH = 90
 """Bytes of a directory in which a socket's path still fits (104 with its name, on macOS)."""
 _LARGEST_ANSWER = 8 << 20
 _APPLIED = re.compile(rb"^etcd_server_proposals_applied_total (\S+)$", re.MULTILINE)
-
-
-class Removed(Corrupt):
-    """etcd ended because the log says that its member was removed: what it applied until then is in its database."""
 
 
 class Applying(Struct, frozen=True):
@@ -89,8 +81,8 @@ async def replay(
 ) -> None:
     """Have etcd apply the log in `data` up to the entry `until`; `progress` is told the applied index.
 
-    Raises `Corrupt` when etcd ends over the data, with its words, `Removed` when that is because the log removes it,
-    and `Unavailable` when anything else is in the way: the machine, the disk, time.
+    Raises `Corrupt` when etcd ends over the data, with its words, and `Unavailable` when anything else is in the way:
+    the machine, the disk, time.
     """
     log = data / "etcd.log"
     with _sockets(data) as place:
@@ -143,7 +135,7 @@ async def _applied(process: Process, socket: Path, log: Path, until: int, progre
         if process.returncode is not None:
             exit_, words = end(process.returncode, log)
             # A full disk takes no last words, and may have room again when that is looked into.
-            fault = Unavailable if words.startswith(UNEXPLAINED) else _FAULTS.get(exit_, Corrupt)
+            fault = Unavailable if words.startswith(UNEXPLAINED) or exit_ in _OF_THE_MACHINE else Corrupt
             raise fault(f"etcd cannot apply the log: {words}")
         if loop.time() > deadline:
             raise Unavailable(f"etcd has not applied its log in time: it is at index {max(reached, 0)} of {until}")
@@ -153,14 +145,6 @@ async def _applied(process: Process, socket: Path, log: Path, until: int, progre
             progress(index)
         else:
             await asyncio.sleep(_PAUSE)
-
-
-_FAULTS: dict[Exit, type[EcoError]] = {
-    Exit.DISK: Unavailable,
-    Exit.IO_ERROR: Unavailable,
-    Exit.PORT_BUSY: Unavailable,
-    Exit.REMOVED: Removed,
-}
 
 
 async def _index(socket: Path) -> int | None:

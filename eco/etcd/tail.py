@@ -8,14 +8,16 @@ One further HardState record, with commit = last index, says so.
 
 A copy must also never speak for the member that it was copied from, whose peers may live: a leader
 would count the copy's answer as the member's. So it gets another cluster id, which every peer
-refuses (rafthttp: 412, "cluster ID mismatch"). The checksum rolls through all records, so the new id
-is one that leaves it as it is.
+refuses (rafthttp: 412, "cluster ID mismatch"). And it must never lead, as an only voter would. So it gets
+the id of no member, and raft lets nobody stand for election who is not in its configuration (raft.go,
+promotable). The checksum rolls through all records, so the new ids are such as leave it as it is.
 
 Nothing here is atomic: a copy that was half written is thrown away.
 """
 
 from __future__ import annotations
 
+import re
 from struct import Struct
 from typing import TYPE_CHECKING
 
@@ -26,11 +28,12 @@ from eco.etcd import wal
 from eco.etcd.durable import flush
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
     from pathlib import Path
 
 _LENGTH = Struct("<Q")
 _MORE, _PAYLOAD = 0x80, 0x7F
+_IDS = re.compile(rb"\x08([\x80-\xff]*)[\x00-\x7f]\x10([\x80-\xff]*)[\x00-\x7f]")
+"""The two varints of a log's metadata, but for their last bytes."""
 _ROOM = 4096
 """Zero bytes that are left behind the last record, at least: they end the log."""
 
@@ -56,12 +59,12 @@ def commit(log: wal.Log, end: wal.End, index: int) -> None:
 
 
 def disguise(directory: Path) -> None:
-    """Give the log another cluster id, in place. Raises `Corrupt`, `OSError`."""
+    """Give the log another member id and another cluster id, in place. Raises `Corrupt`, `OSError`."""
     for path in wal.segments(directory):
         offset, data = wal.metadata(path)
         with path.open("r+b") as file:
             file.seek(offset)
-            file.write(other_cluster(data))
+            file.write(other_ids(data))
 
 
 def fields(*numbers: int) -> bytes:
@@ -87,35 +90,34 @@ def framed(kind: int, crc: int, data: bytes) -> bytes:
     return _LENGTH.pack(length) + record + bytes(padding)
 
 
-def other_cluster(metadata: bytes) -> bytes:
-    """Metadata {1: member id, 2: cluster id} with another cluster id, of the same length and the same crc32c.
+def other_ids(metadata: bytes) -> bytes:
+    """Metadata {1: member id, 2: cluster id} with two other ids, of the same length and the same crc32c.
+
+    Raises `Corrupt` where an id is too short for that, as no hash is.
+    """
+    ids = _IDS.match(metadata)
+    if ids is None:
+        raise Corrupt("the write-ahead log does not say whose it is")
+    return _flipped(metadata, sum(_unnoticed(metadata, range(*ids.span(field))) for field in (1, 2)))
+
+
+def _unnoticed(metadata: bytes, positions: range) -> int:
+    """Payload bits of these bytes that can be flipped together without a change of the checksum, as a mask.
 
     A checksum is linear: flipping bits flips those bits of it that belong to them, whatever else is
-    there. Among more than 32 bits there is a set that flips none; Gauss finds it. Raises `Corrupt`
-    where the id is too short for that, as no hash is.
+    there. Among more than 32 bits there is a set that flips none; Gauss finds it.
     """
     plain = extend(0, metadata)
     pivots: dict[int, tuple[int, int]] = {}
-    for bit in _cluster_bits(metadata):
+    for bit in (1 << (8 * (len(metadata) - 1 - position) + bit) for position in positions for bit in range(7)):
         change, flips = extend(0, _flipped(metadata, bit)) ^ plain, bit
         while change.bit_length() in pivots:
             known, with_it = pivots[change.bit_length()]
             change, flips = change ^ known, flips ^ with_it
         if not change:
-            return _flipped(metadata, flips)
+            return flips
         pivots[change.bit_length()] = change, flips
-    raise Corrupt("the write-ahead log has a cluster id that etcd does not give")
-
-
-def _cluster_bits(metadata: bytes) -> Iterator[int]:
-    """The payload bits of the cluster id's varint but for its last byte, each as a mask over the whole metadata."""
-    last_bytes = [at for at, byte in enumerate(metadata) if at and not byte & _MORE]
-    start = last_bytes[0] + 2 if last_bytes else len(metadata)
-    for position in range(start, len(metadata)):
-        if not metadata[position] & _MORE:
-            return
-        for bit in range(7):
-            yield 1 << (8 * (len(metadata) - 1 - position) + bit)
+    raise Corrupt("the write-ahead log has an id that etcd does not give")
 
 
 def _flipped(data: bytes, mask: int) -> bytes:

@@ -70,6 +70,17 @@ class Bench(bench.Bench):
             server.kill()
             shutil.rmtree(server.directory)
 
+    async def lease(self, db: Path, number: int) -> tuple[int, list[bytes]]:
+        """The seconds for which a lease of a database was granted, and its keys."""
+        server = await self.revived(db)
+        try:
+            told = await self.stored.call(
+                server, "Lease.LeaseTimeToLive", "LeaseTimeToLiveRequest", ID=number, keys=True
+            )
+        finally:
+            server.kill()
+        return told.grantedTTL, list(told.keys)
+
     async def gone_on(self, member: Path, spare: Path) -> dict[str, Pair]:
         """All keys of a log that has to go on from this database."""
         try:
@@ -462,17 +473,22 @@ async def test_a_learners_data_are_as_good_as_a_voters(each: Bench) -> None:
     assert (extracted.kept_index, extracted.dropped) == (log.last_index, None)
 
 
-async def test_a_lone_voters_data_are_taken_before_it_elects_itself(each: Bench) -> None:
+async def test_a_lone_voters_copy_does_not_lead_however_many_election_time_outs_its_log_takes(each: Bench) -> None:
     (voter,) = each.cluster(1)
+    member, work = voter.directory / "member", each.home / "work"
     async with serving([voter], each.client):
-        await each.stored.put(voter, *(f"key/{number}" for number in range(30)))
+        await each.stored.put(voter, "early")
+        spare = await each.saved(voter)
+        await each.stored.call(voter, "Lease.LeaseGrant", "LeaseGrantRequest", ID=7, TTL=2)
+        await each.stored.put(voter, *(f"key/{number}" for number in range(500)))
         voter.kill()
+    shutil.copy(spare, member / "snap" / "db")
 
-        extracted = await each.extract(voter.directory / "member")
+    hasty = replay.Applying(election_ms=10)
+    extracted = await extract(member, work, binaries=each.binaries, progress=lambda *_: None, applying=hasty)
 
-        assert len(await each.holds(extracted.db)) == 30
-    assert extracted.dropped is None
-    assert bolt.read(extracted.db).consistent_index <= extracted.last_index
+    assert bolt.read(extracted.db).consistent_index == extracted.last_index
+    assert await each.lease(extracted.db, 7) == (2, [])
 
 
 async def test_leases_neither_end_nor_change(each: Bench) -> None:
@@ -482,13 +498,8 @@ async def test_leases_neither_end_nor_change(each: Bench) -> None:
         await each.stored.put(servers[0], "brief", lease=7)
         leader = await each.undecided(servers)
         extracted = await each.extract(leader.directory / "member")
-        again = await each.revived(extracted.db)
-        try:
-            told = await each.stored.call(again, "Lease.LeaseTimeToLive", "LeaseTimeToLiveRequest", ID=7, keys=True)
-        finally:
-            again.kill()
 
-    assert (told.grantedTTL, list(told.keys)) == (2, [b"brief"])
+    assert await each.lease(extracted.db, 7) == (2, [b"brief"])
 
 
 async def test_a_follower_that_began_with_a_snapshot_is_extracted(bench: Bench) -> None:
@@ -796,20 +807,21 @@ async def test_a_database_that_a_leader_sent_and_that_has_lost_a_page_does_not_h
         assert found.log.last_index == log.last_index
 
 
-async def test_a_member_whose_last_word_is_its_own_removal_is_extracted(each: Bench) -> None:
+async def test_a_log_is_applied_beyond_its_own_members_removal(each: Bench) -> None:
     servers = each.cluster()
     async with serving(servers, each.client):
         await each.stored.put(servers[0], "early")
         for server in servers:
             server.kill()
     server = max(servers, key=lambda one: wal.read(one.wal).last_index)
-    log = appended(server.directory / "member", fields(1, 1, int(wal.read(server.wal).member_id, 16)), kind=1)
+    appended(server.directory / "member", fields(1, 1, int(wal.read(server.wal).member_id, 16)), kind=1)
+    log = appended(server.directory / "member", tail.nested(4, tail.nested(1, b"late")) + b"\xa2\x06\x02\x08\x07")
 
     extracted = await each.extract(server.directory / "member")
 
     assert (extracted.how, extracted.dropped) == (How.WHOLE, None)
     assert extracted.kept_index == log.last_index
-    assert "early" in await each.holds(extracted.db)
+    assert set(await each.holds(extracted.db)) == {"early", "late"}
 
 
 @pytest.mark.parametrize("said_by", ["the log", "the database"])

@@ -103,21 +103,21 @@ def test_the_term_is_that_of_the_last_entry_where_no_state_tells_it(tmp_path: Pa
     assert (wal.read(tmp_path).term, wal.read(tmp_path).vote) == (7, "")
 
 
-@given(member=st.integers(1, (1 << 64) - 1), cluster=st.integers(1 << 42, (1 << 64) - 1))
-def test_any_cluster_id_has_another_of_the_same_checksum(member: int, cluster: int) -> None:
+@given(member=st.integers(1 << 42, (1 << 64) - 1), cluster=st.integers(1 << 42, (1 << 64) - 1))
+def test_any_ids_have_others_of_the_same_checksum(member: int, cluster: int) -> None:
     metadata = fields(member, cluster)
 
-    other = tail.other_cluster(metadata)
+    other = tail.other_ids(metadata)
 
-    assert other != metadata
+    assert not other.startswith(fields(member))
+    assert not other.endswith(tail.numeric(2, cluster))
     assert len(other) == len(metadata)
-    assert other.startswith(fields(member))
     assert extend(0, other) == extend(0, metadata)
     assert extend(0x1234, other) == extend(0x1234, metadata)
 
 
-def test_a_disguised_log_is_sound_and_of_another_cluster(tmp_path: Path) -> None:
-    writer = Writer(member=0xA, cluster=0xCDEF_0123_4567_89AB)
+def test_a_disguised_log_is_sound_and_nobodys(tmp_path: Path) -> None:
+    writer = Writer(member=0xABCD_EF01_2345_6789, cluster=0xCDEF_0123_4567_89AB)
     for index in range(1, 31):
         writer.entry(2, index)
         if index % 10 == 0:
@@ -128,11 +128,12 @@ def test_a_disguised_log_is_sound_and_of_another_cluster(tmp_path: Path) -> None
     tail.disguise(tmp_path)
 
     after = wal.read(tmp_path)
-    assert after == replace(before, cluster_id=after.cluster_id)
+    assert after == replace(before, cluster_id=after.cluster_id, member_id=after.member_id)
+    assert after.member_id != before.member_id
     assert after.cluster_id != before.cluster_id
 
 
 @pytest.mark.parametrize("metadata", [b"", b"\x08", b"\x08\x01", fields(1, 1), b"\xff" * 40])
-def test_a_cluster_id_that_is_none_is_corrupt(metadata: bytes) -> None:
+def test_an_id_that_is_none_is_corrupt(metadata: bytes) -> None:
     with pytest.raises(Corrupt):
-        tail.other_cluster(metadata)
+        tail.other_ids(metadata)
