@@ -269,8 +269,9 @@ eco:
     # begin with (default: eco), for several such stores in one namespace. server, account: as for asg.
 
     # The time between two snapshots, at most: what the loss of every disk may cost. One node takes
-    # them for all, a follower where there is one, and the first right after a birth, an adoption or a
-    # recovery. When nothing has changed since the last, none is taken, and the status page says so.
+    # them for all, a follower where there is one, the first right after a birth, an adoption or a
+    # recovery, and one after a member has joined. When nothing has changed since the last, none is
+    # taken, and the status page says so.
     # 0: none are taken but those you ask for with `eco snapshot save`, not even the final one when
     # all nodes stop. At least 1s.
     #interval: 30m

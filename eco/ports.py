@@ -237,6 +237,7 @@ class Archive(Protocol):
         by: str,
         etcd_version: str,
         members: tuple[str, ...],
+        voters: tuple[Id, ...] = (),
         progress: Callable[[int], None],
     ) -> Snapshot:
         """Store what etcd streams (`EtcdApi.snapshot`), which is closed at the end.

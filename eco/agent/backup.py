@@ -34,6 +34,7 @@ from eco.core.schedule import (
     choose,
     covers,
     every,
+    is_outgrown,
     newest_of,
     overdue,
     owner,
@@ -250,6 +251,8 @@ class Backups:
         newest = self._newest(view)
         if newest is not None and self._is_suspect(newest):
             return Take("the members' data differed after the newest was taken")
+        if newest is not None and is_outgrown(newest, _voters(view), self._now()):
+            return Take("a member has joined whose log may not reach back to the newest")
         checked = self._checked_at(newest)
         return choose(newest, status, checked=checked, now=self._now(), after=self._after)
 
@@ -318,6 +321,7 @@ class Backups:
             by=self.world.me,
             etcd_version=version,
             members=tuple(sorted(members)),
+            voters=_voters(view),
             progress=lambda came: self._progress(came, size),
         )
 
@@ -565,6 +569,10 @@ def _status(view: View) -> MemberStatus:
     if view.mine is None:
         raise Bug("my etcd was not seen")
     return view.mine.mine
+
+
+def _voters(view: View) -> tuple[Id, ...]:
+    return tuple(sorted(member.id for member in view.voters))
 
 
 def has_passed(snapshot: Snapshot, status: MemberStatus) -> bool:

@@ -7,7 +7,8 @@ costs a little work and harms nobody. It is never a member whose data a comparis
 
 **When** follows from the store: the newest snapshot of this generation says when it was taken, whoever took it.
 So a handover neither skips nor doubles, nothing has to be remembered, and a generation that has none yet (after a
-birth, an adoption, a recovery) gets its first one at once.
+birth, an adoption, a recovery) gets its first one at once. Another follows when a member has joined: its log begins
+with the database that it was sent, and should it survive alone and lose that one, it needs a snapshot to go on from.
 
 **Whether** anything is new follows from the raft index of the last applied entry, which every change moves, those of
 users, leases and members included, and which stands still in a quiet cluster. (The key-value revision tells of keys
@@ -20,7 +21,7 @@ next is due, and it is taken at once.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Collection, Sequence
 from typing import TYPE_CHECKING, TypeAlias
 from zlib import crc32
 
@@ -37,6 +38,8 @@ SKEW = 300.0
 """Seconds by which clocks of one cluster may differ without being called wrong."""
 JITTER = 0.1
 """The part of an interval by which a snapshot may come early, so that clusters do not meet at their store."""
+SPACING = 60.0
+"""Seconds after a snapshot before one is taken for a new member: those that join together share it."""
 
 After: TypeAlias = Callable[[float], float]
 """The first instant after another at which a snapshot is due, by the configured rhythm."""
@@ -136,6 +139,12 @@ def choose(
     if taken is None or taken > now + SKEW:
         return Take(f"the newest is said to be of {newest.taken_at or 'no time'}: a clock is wrong")
     return Take(f"the newest is {max(0.0, now - taken):.0f} s old")
+
+
+def is_outgrown(newest: Snapshot, voters: Collection[Id], now: float) -> bool:
+    """Whether one is due at `now` for a voter that has joined since."""
+    joined = bool(newest.voters) and not set(voters) <= set(newest.voters)
+    return joined and abs(now - (instant(newest.taken_at) or 0.0)) >= SPACING
 
 
 def since(newest: Snapshot | None, checked: float | None, now: float) -> float | None:

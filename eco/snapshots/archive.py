@@ -170,6 +170,7 @@ class Archive:
         by: str,
         etcd_version: str,
         members: tuple[str, ...],
+        voters: tuple[Id, ...] = (),
         progress: Callable[[int], None],
     ) -> Snapshot:
         """As `eco.ports.Archive.save`."""
@@ -184,6 +185,7 @@ class Archive:
             by=by,
             etcd_version=etcd_version,
             members=members,
+            voters=voters,
             seal=seal,
         )
         at, taken = self._now(), await self._list()

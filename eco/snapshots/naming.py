@@ -43,7 +43,7 @@ SEALED = 2
 
 
 class Manifest(Struct, frozen=True):
-    """A `Snapshot` as it is written: all of it but its key. Every field is needed but `seal`."""
+    """A `Snapshot` as it is written: all of it but its key. Every field is needed but `voters` and `seal`."""
 
     cluster: str
     cluster_id: str
@@ -60,6 +60,7 @@ class Manifest(Struct, frozen=True):
     stored_sha256: str
     etcd_version: str
     members: tuple[str, ...]
+    voters: tuple[str, ...] = ()
     seal: Seal | None = None
 
     def snapshot(self) -> Snapshot:

@@ -21,6 +21,7 @@ from eco.core.schedule import (
     choose,
     covers,
     every,
+    is_outgrown,
     newest_of,
     overdue,
     owner,
@@ -64,6 +65,15 @@ def test_when_nothing_is_new_that_is_the_answer_until_the_next_time() -> None:
     assert choose(old, status(), checked=None, now=NOW, after=AFTER) == Unchanged(old)
     assert isinstance(choose(old, status(), checked=NOW - 60, now=NOW, after=AFTER), Wait)
     assert isinstance(choose(old, status(101), checked=NOW - 1800, now=NOW, after=AFTER), Take)
+
+
+def test_one_is_due_for_a_new_voter_once_the_newest_is_a_minute_old() -> None:
+    newest = replace(snapshot(60), voters=("a", "b", "c"))
+
+    assert is_outgrown(newest, ("a", "b", "d"), NOW)
+    assert not is_outgrown(newest, ("a", "b", "d"), NOW - 1)
+    assert not is_outgrown(newest, ("a", "b"), NOW), "who leaves needs none"
+    assert not is_outgrown(snapshot(60), ("a",), NOW), "it does not tell its voters"
 
 
 def test_what_moves_no_revision_is_new_all_the_same() -> None:

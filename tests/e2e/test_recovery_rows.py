@@ -25,6 +25,7 @@ from tests.e2e.recovery import (
     others,
     power_off,
     recovered,
+    replaced,
     revive,
     snapshots,
     spoil_the_database,
@@ -154,6 +155,31 @@ def test_an_only_survivor_whose_log_is_damaged_in_the_middle_loses_nothing_row12
     for node in others(fleet, survivor):
         node.wipe()
     damage(survivor)
+
+    fleet.start()
+
+    check_no_loss(fleet, recovered(fleet, since, 2), cluster)
+
+
+@pytest.mark.long
+def test_who_has_joined_and_survives_alone_without_its_database_loses_nothing_row11(
+    new_fleet: Callable[..., Fleet],
+) -> None:
+    """It was sent a database, and its log begins there: behind the first snapshot, half an hour before the next."""
+    forgetful = {**QUICK["etcd"], "extra-flags": {"snapshot-count": "100", "snapshot-catchup-entries": "10"}}
+    fleet = new_fleet(extra={"etcd": forgetful}).born()
+    eventually(lambda: snapshots(fleet), 30, "the first snapshot")
+    late, ids, cluster = fleet.followers()[0], fleet.ids(), newest(fleet)[1]
+    destroy([late])
+    late.revive()
+    replaced(fleet, late, ids)
+    eventually(lambda: len(snapshots(fleet)) > 1, 90, "a snapshot after the join")
+    lead(fleet, late)
+    fleet.ledger.flowing()
+    since = power_off(fleet.nodes.values())
+    for node in others(fleet, late):
+        node.wipe()
+    (late.data / "member" / "snap" / "db").unlink()
 
     fleet.start()
 

@@ -1023,4 +1023,11 @@ FOUND = (
         '"max-wals": 0, "max-learners": 9,',
         "tests/etcd/test_extract.py::test_a_learner_that_was_refused_as_one_too_many_is_refused_again[3.6.14]",
     ),
+    mutant(
+        "found: the copy keeps its member's id, and can lead",
+        "eco/etcd/tail.py",
+        "for field in (1, 2)",
+        "for field in (2,)",
+        "tests/etcd/test_tail.py::test_a_disguised_log_is_sound_and_nobodys",
+    ),
 )
