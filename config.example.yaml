@@ -285,7 +285,8 @@ eco:
     # The age up to which every snapshot is kept. 0: the keep- keys below alone decide, and without
     # them nothing is ever deleted. At least interval.
     #ttl: 24h
-    # How many of the newest are never deleted, however old they are.
+    # How many of the newest are never deleted, however old they are. Those after joins count among
+    # them: what reaches back for days is keep-daily.
     #keep: 3
     # For how many of the last hours, days and weeks, of those that have a snapshot, the newest of each
     # is kept as well: keep-hourly: 48, keep-daily: 14, keep-weekly: 8. In UTC; weeks begin on Mondays.

@@ -251,7 +251,7 @@ class Backups:
         newest = self._newest(view)
         if newest is not None and self._is_suspect(newest):
             return Take("the members' data differed after the newest was taken")
-        if newest is not None and is_outgrown(newest, _voters(view), self._now()):
+        if newest is not None and is_outgrown(newest, status, _voters(view), self._now()):
             return Take("a member has joined whose log may not reach back to the newest")
         checked = self._checked_at(newest)
         return choose(newest, status, checked=checked, now=self._now(), after=self._after)

@@ -141,10 +141,12 @@ def choose(
     return Take(f"the newest is {max(0.0, now - taken):.0f} s old")
 
 
-def is_outgrown(newest: Snapshot, voters: Collection[Id], now: float) -> bool:
-    """Whether one is due at `now` for a voter that has joined since."""
-    joined = bool(newest.voters) and not set(voters) <= set(newest.voters)
-    return joined and abs(now - (instant(newest.taken_at) or 0.0)) >= SPACING
+def is_outgrown(newest: Snapshot, status: MemberStatus, voters: Collection[Id], now: float) -> bool:
+    """Whether one is due at `now` for a voter that may have joined since. Never where it would not become the newest:
+    it would be due again and again."""
+    behind = newest.term <= status.term and not reaches(newest, status.term, status.applied_index)
+    spaced = abs(now - (instant(newest.taken_at) or 0.0)) >= SPACING
+    return behind and spaced and not set(voters) <= set(newest.voters)
 
 
 def since(newest: Snapshot | None, checked: float | None, now: float) -> float | None:

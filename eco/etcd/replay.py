@@ -7,7 +7,7 @@ no lease expires, no version is raised, no member changes; the database is the l
 and no more. (`--force-new-cluster` would lead, extend and end leases, append entries of its own, and
 panics on a learner's data, for it removes the last voter.)
 
-Nobody reaches it: it listens on unix sockets in a private directory. Nobody hears it, and it stands for no
+Nobody reaches it: it listens on unix sockets in a private directory. Nobody hears a copy, and it stands for no
 election: its log has the ids of no cluster and no member (`eco.etcd.tail.disguise`).
 
 With `--backend-batch-limit=1` etcd commits to its database after each change, so that nothing is in

@@ -18,7 +18,7 @@ from eco.config import keyfile
 from eco.config.model import SnapshotConfig
 from eco.core import model as m
 from eco.core.retention import Retention
-from eco.core.schedule import Schedule
+from eco.core.schedule import SPACING, Schedule
 from eco.core.sight import Known, Sight, Unknown
 from eco.core.view import View
 from eco.errors import Corrupt, Refused, Unavailable
@@ -88,7 +88,7 @@ class Etcd:
         yield hashlib.sha256(raw).digest()
 
     def said(self, me: str, leader: str = "b") -> m.MemberStatus:
-        return m.MemberStatus(me, "c", leader, 1, self.index, self.index, 7, is_learner=False, errors=self.errors)
+        return m.MemberStatus(me, "c", leader, 3, self.index, self.index, 7, is_learner=False, errors=self.errors)
 
 
 class Time:
@@ -169,6 +169,17 @@ def stage(site: Site) -> Stage:
 
 
 # ------------------------------------------------------------------ the rhythm
+
+
+async def test_one_follows_a_join_and_no_more(stage: Stage) -> None:
+    await stage.turn()
+
+    for index in (50, 60, 70):
+        stage.etcd.index = index
+        stage.time.passed += SPACING
+        await stage.turn(stage.look(names="abd"))
+
+    assert await stage.taken() == [41, 50]
 
 
 async def test_the_owner_takes_the_first_at_once_and_the_next_an_interval_later(stage: Stage) -> None:

@@ -70,10 +70,18 @@ def test_when_nothing_is_new_that_is_the_answer_until_the_next_time() -> None:
 def test_one_is_due_for_a_new_voter_once_the_newest_is_a_minute_old() -> None:
     newest = replace(snapshot(60), voters=("a", "b", "c"))
 
-    assert is_outgrown(newest, ("a", "b", "d"), NOW)
-    assert not is_outgrown(newest, ("a", "b", "d"), NOW - 1)
-    assert not is_outgrown(newest, ("a", "b"), NOW), "who leaves needs none"
-    assert not is_outgrown(snapshot(60), ("a",), NOW), "it does not tell its voters"
+    assert is_outgrown(newest, status(101), ("a", "b", "d"), NOW)
+    assert not is_outgrown(newest, status(101), ("a", "b", "d"), NOW - 1)
+    assert not is_outgrown(newest, status(101), ("a", "b"), NOW), "who leaves needs none"
+    assert is_outgrown(snapshot(60), status(101), ("a",), NOW), "it does not tell its voters"
+
+
+@pytest.mark.parametrize(("term", "index"), [(1, 101), (1, 500), (2, 50)])
+def test_none_is_due_for_a_new_voter_that_would_not_become_the_newest(term: int, index: int) -> None:
+    """Disks were set back, or the clock of who took it is ahead."""
+    newest = replace(snapshot(60, index=index), term=term, voters=("a",))
+
+    assert not is_outgrown(newest, status(101), ("a", "b"), NOW)
 
 
 def test_what_moves_no_revision_is_new_all_the_same() -> None:

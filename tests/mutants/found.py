@@ -1030,4 +1030,18 @@ FOUND = (
         "for field in (2,)",
         "tests/etcd/test_tail.py::test_a_disguised_log_is_sound_and_nobodys",
     ),
+    mutant(
+        "found: a snapshot for a new voter is taken again and again",
+        "eco/core/schedule.py",
+        "return behind and spaced",
+        "return spaced",
+        "tests/core/test_schedule.py::test_none_is_due_for_a_new_voter_that_would_not_become_the_newest",
+    ),
+    mutant(
+        "found: a snapshot does not tell its voters",
+        "eco/agent/backup.py",
+        "voters=_voters(view),",
+        "",
+        "tests/agent/test_agent_backup.py::test_one_follows_a_join_and_no_more",
+    ),
 )
