@@ -238,6 +238,7 @@ class Archive(Protocol):
         etcd_version: str,
         members: tuple[str, ...],
         voters: tuple[Id, ...] = (),
+        unsure: int = 0,
         progress: Callable[[int], None],
     ) -> Snapshot:
         """Store what etcd streams (`EtcdApi.snapshot`), which is closed at the end.

@@ -55,6 +55,7 @@ if TYPE_CHECKING:
     from eco.config.model import SnapshotConfig
     from eco.core.model import ArchiveView, Id, MemberStatus, Observation, Snapshot
     from eco.core.schedule import After
+    from eco.etcd.bolt import Database
     from eco.status.asked import SnapshotRequest
 
 log = logging.getLogger(__name__)
@@ -308,7 +309,9 @@ class Backups:
             self.world.care.note(saving=False)
             self.changed()
 
-    async def _store(self, view: View, stream: AsyncGenerator[bytes], version: str, size: int) -> Snapshot:
+    async def _store(
+        self, view: View, stream: AsyncGenerator[bytes], version: str, size: int, unsure: int = 0
+    ) -> Snapshot:
         if view.disk is None:
             raise Bug("a snapshot of what was not seen")
         stamp, seen = view.disk.stamp, view.mine
@@ -322,6 +325,7 @@ class Backups:
             etcd_version=version,
             members=tuple(sorted(members)),
             voters=_voters(view),
+            unsure=unsure,
             progress=lambda came: self._progress(came, size),
         )
 
@@ -382,7 +386,8 @@ class Backups:
         return await self._final(o, member)
 
     async def _final(self, o: Observation, member: Path) -> str:
-        said = await self._left(o, member / DATABASE)
+        applied = (await _at_rest(member / DATABASE))[0].consistent_index
+        said = await self._left(o, member / DATABASE, applied)
         try:
             whole = await self.world.restoring.whole()
         except (Corrupt, Unavailable) as fault:
@@ -391,19 +396,13 @@ class Backups:
                 raise
             log.warning("What the log alone holds cannot be saved: %s", fault, extra={"event": "snapshot.short"})
             return said
-        return await self._left(o, whole) if whole is not None else said
+        return await self._left(o, whole, applied) if whole is not None else said
 
-    async def _left(self, o: Observation, database: Path) -> str:
-        from eco.etcd import bolt  # noqa: PLC0415 - the start of etcd does not wait for it
-
+    async def _left(self, o: Observation, database: Path, applied: int) -> str:
+        """Store a database. What it holds beyond the entry `applied` is not known to be committed."""
         view = view_of(o)
         await self._list()
-        newest = self._newest(view)
-        try:
-            left = await asyncio.to_thread(bolt.read, database)
-            size = database.stat().st_size  # noqa: ASYNC240 - nothing else is left to do
-        except OSError as fault:
-            raise Unavailable(f"the database cannot be read: {fault.strerror}") from fault
+        newest, (left, size) = self._newest(view), await _at_rest(database)
         if not left.consistent_index:  # as one of a newer generation it would outrank all that there is
             return "etcd has applied nothing: the leader's database had not come yet"
         if newest is not None and reaches(newest, left.term, left.consistent_index):
@@ -411,7 +410,7 @@ class Backups:
         log.info("Taking the final snapshot.", extra={"event": "snapshot.begins"})
         async with self._under_way() as seconds:
             version = view.mine.mine.version if view.mine else str(self.world.binaries.version)
-            snapshot = await self._store(view, streamed(database), version, size)
+            snapshot = await self._store(view, streamed(database), version, size, left.consistent_index - applied)
         return _told(snapshot, seconds())
 
     # ------------------------------------------------------------ being asked
@@ -553,6 +552,16 @@ def restored_from(view: View) -> frozenset[str]:
     if view.charter is not None and view.charter.origin is Origin.SNAPSHOT:
         keys.add(view.charter.source)
     return frozenset(keys - {""})
+
+
+async def _at_rest(database: Path) -> tuple[Database, int]:
+    """What a database says, and its size in bytes. Raises `Unavailable`, `Corrupt`."""
+    from eco.etcd import bolt  # noqa: PLC0415 - the start of etcd does not wait for it
+
+    try:
+        return await asyncio.to_thread(lambda: (bolt.read(database), database.stat().st_size))
+    except OSError as fault:
+        raise Unavailable(f"the database cannot be read: {fault.strerror}") from fault
 
 
 async def streamed(database: Path) -> AsyncGenerator[bytes]:

@@ -280,6 +280,7 @@ class Snapshot(Struct, frozen=True):
     it is not in the manifest. `consistent_index` and `term` are those of the last applied entry; sizes
     are bytes, hashes lower-case hex, `taken_at` wall-clock text (UTC, ISO 8601) for people and for retention.
     `members` are names, for people; `voters` are those who voted before it was taken, none where that is not known.
+    The last `unsure` entries of a final snapshot were in a log, and not known to be committed.
     """
 
     key: str
@@ -299,6 +300,7 @@ class Snapshot(Struct, frozen=True):
     etcd_version: str = ""
     members: tuple[str, ...] = ()
     voters: tuple[Id, ...] = ()
+    unsure: int = 0
     seal: Seal | None = None
 
     @property

@@ -303,14 +303,20 @@ def loss(view: View, side: Side, restored: Restored, source: DataSet | Snapshot)
     says = f"writes after revision {restored.revision} (raft index {restored.index}) may be lost"
     if seconds is not None:
         says += f": up to {seconds:.0f} s of them"
-    committed = view.disk.committed if view.disk and reference(source) == MEMBER else 0
-    unsure = max(0, restored.index - committed) if committed else 0
-    if unsure:
+    if unsure := _unsure(view, restored, source):
         says += f"; so may up to {unsure} of the writes before it, if another leader had replaced the end of this log"
     says += f"; {restored.dropped}" if restored.dropped else ""
     passed = sorted(key for key in archive.condemned if key > reference(source)) if archive else []
     says += f"; newer snapshots that cannot be restored from: {', '.join(passed)}" if passed else ""
     return Loss(restored.index, restored.revision, says, until=until, seconds=seconds, unsure=unsure)
+
+
+def _unsure(view: View, restored: Restored, source: DataSet | Snapshot) -> int:
+    """How many of the last entries that are kept were not known to be committed; data that was set aside cannot tell."""
+    if isinstance(source, Snapshot):
+        return source.unsure
+    committed = view.disk.committed if view.disk and source.place == MEMBER else 0
+    return max(0, restored.index - committed) if committed else 0
 
 
 def _beaten(view: View, restored: Restored) -> int:

@@ -364,11 +364,12 @@ class Judge:
             self._majority(charter, missing)
 
     def _window(self, charter: Charter, first: int, kept: set[int]) -> None:
-        """The first revision that is lost is told. A final snapshot and data that was set aside do not know how much of
-        their end nobody had acknowledged."""
+        """The first revision that is lost is told. Data that was set aside does not know how much of its end nobody had
+        acknowledged."""
         if charter.loss is None:
             return
-        unsure = charter.loss.unsure if charter.source.endswith(MEMBER) else len(kept - {*self.meant.values()})
+        knows = charter.origin is Origin.SNAPSHOT or charter.source.endswith(MEMBER)
+        unsure = charter.loss.unsure if knows else len(kept - {*self.meant.values()})
         if first <= charter.loss.revision - unsure:
             self.violated(f"I2: revision {first} is lost, and charter {charter.number} calls it kept")
 

@@ -171,6 +171,7 @@ class Archive:
         etcd_version: str,
         members: tuple[str, ...],
         voters: tuple[Id, ...] = (),
+        unsure: int = 0,
         progress: Callable[[int], None],
     ) -> Snapshot:
         """As `eco.ports.Archive.save`."""
@@ -186,6 +187,7 @@ class Archive:
             etcd_version=etcd_version,
             members=members,
             voters=voters,
+            unsure=unsure,
             seal=seal,
         )
         at, taken = self._now(), await self._list()

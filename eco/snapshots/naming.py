@@ -43,7 +43,7 @@ SEALED = 2
 
 
 class Manifest(Struct, frozen=True):
-    """A `Snapshot` as it is written: all of it but its key. Every field is needed but `voters` and `seal`."""
+    """A `Snapshot` as it is written: all of it but its key. Every field is needed that has no default."""
 
     cluster: str
     cluster_id: str
@@ -61,6 +61,7 @@ class Manifest(Struct, frozen=True):
     etcd_version: str
     members: tuple[str, ...]
     voters: tuple[str, ...] = ()
+    unsure: int = 0
     seal: Seal | None = None
 
     def snapshot(self) -> Snapshot:
@@ -158,8 +159,8 @@ def _flaw(manifest: Manifest, cluster: str) -> str:
         return f"is one of the cluster {manifest.cluster!r}"
     if min(manifest.generation, manifest.revision, manifest.consistent_index, manifest.stored_size) < 1:
         return "describes nothing that was ever taken"
-    if manifest.term < 0:
-        return "has a raft term below 0"
+    if min(manifest.term, manifest.unsure) < 0:
+        return "has a raft term, or a number of entries, below 0"
     if manifest.raw_size <= _HASH_SIZE or manifest.raw_size % _SECTOR != _HASH_SIZE:
         return f"gives a size, {manifest.raw_size} bytes, that no snapshot of etcd has"
     if not (_HASH.fullmatch(manifest.raw_sha256) and _HASH.fullmatch(manifest.stored_sha256)):

@@ -120,6 +120,7 @@ def test_the_last_one_that_stops_without_a_quorum_saves_its_whole_log(new_fleet:
     charter = recovered(fleet, since, 2)
     assert charter["origin"] == "a snapshot"
     assert fleet.leader().etcd.get("tail")
+    assert charter["loss"]["unsure"] > 0, "nobody knows whether that was committed"
     check_no_loss(fleet, charter, cluster_id)
 
 
