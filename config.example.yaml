@@ -270,7 +270,7 @@ eco:
 
     # The time between two snapshots, at most: what the loss of every disk may cost. One node takes
     # them for all, a follower where there is one, the first right after a birth, an adoption or a
-    # recovery, and one after a member has joined. When nothing has changed since the last, none is
+    # recovery, and one after the voters have changed. When nothing has changed since the last, none is
     # taken, and the status page says so.
     # 0: none are taken but those you ask for with `eco snapshot save`, not even the final one when
     # all nodes stop. At least 1s.
@@ -285,7 +285,7 @@ eco:
     # The age up to which every snapshot is kept. 0: the keep- keys below alone decide, and without
     # them nothing is ever deleted. At least interval.
     #ttl: 24h
-    # How many of the newest are never deleted, however old they are. Those after joins count among
+    # How many of the newest are never deleted, however old they are. Those after resizes count among
     # them: what reaches back for days is keep-daily.
     #keep: 3
     # For how many of the last hours, days and weeks, of those that have a snapshot, the newest of each

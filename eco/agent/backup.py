@@ -253,7 +253,7 @@ class Backups:
         if newest is not None and self._is_suspect(newest):
             return Take("the members' data differed after the newest was taken")
         if newest is not None and is_outgrown(newest, status, _voters(view), self._now()):
-            return Take("a member has joined whose log may not reach back to the newest")
+            return Take("the voters have changed since the newest")
         checked = self._checked_at(newest)
         return choose(newest, status, checked=checked, now=self._now(), after=self._after)
 

@@ -241,10 +241,10 @@ class Agent:
         for task in (work, hurry):
             task.cancel()
         await asyncio.wait((work, hurry), timeout=HURRY)
-        outcome = _outcome(work)
-        log.info("The final snapshot: %s.", outcome, extra={"event": "snapshot.final"})
+        outcome, done = _outcome(work), work.done() and not work.cancelled() and work.exception() is None
+        (log.info if done else log.warning)("The final snapshot: %s.", outcome, extra={"event": "snapshot.final"})
         self._journal.write(decision, o, self._world.wall(), f"the final snapshot: {outcome}")
-        return work.done() and not work.cancelled() and work.exception() is None
+        return done
 
     async def close(self) -> None:
         """Let go of everything but etcd."""

@@ -10,7 +10,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from eco.core.model import Holding, Medium, Presence
+from eco.core.model import Holding, Presence
 from eco.core.quorum import majority
 from eco.core.seeding import excused, listed, unwatched_word
 from eco.core.sight import Known, Unknown
@@ -156,9 +156,12 @@ def _unheard(view: View, memory: Memory, policy: Policy) -> str:
     """A listed instance that does not report may hold a learner's log: it is given some time. One that was seen to be
     a learner is awaited as a voter is, unless the frozen logs prove that it has nothing more."""
     silent, waited = strangers(view), leaderless(view, memory)
-    learners = [name for name in silent if name in memory.cautions.last_learners]
+    unheard = sorted({*memory.cautions.last_learners} - {view.o.me, *view.reports})
+    apart = {name for name in unheard if view.presence(name) is not Presence.PRESENT and _may_return(view, name)}
+    learners = [name for name in unheard if name in {*silent, *apart}]
     if learners and not complete(view, memory) and (policy.recovery_waits or waited < policy.recovery_patience):
-        way_out = f"or say that it is lost: eco recover --lost {learners[0]}"
+        order = f"--lost {learners[0]}" if learners[0] in silent else "--yes"
+        way_out = f"or say that it is lost: eco recover {order}"
         return f"awaiting {listed(learners)}, whose log may be the longest, as it was a learner; {way_out}"
     left = policy.leaderless + policy.gather_patience - waited
     return f"awaiting {listed(silent)}, which may hold data, for {left:.0f} s more" if silent and left > 0 else ""
@@ -240,9 +243,7 @@ def _word_alone(view: View) -> bool:
 
 def _unproven(view: View, voter: Voter) -> bool:
     evidence = view.evidence(voter)
-    return evidence in {Evidence.GONE, Evidence.GIVEN_UP} or (
-        evidence is Evidence.WIPED and (voter.medium is Medium.EPHEMERAL or not voter.volume)
-    )
+    return evidence in {Evidence.GONE, Evidence.GIVEN_UP} or (evidence is Evidence.WIPED and view.may_be_twin(voter))
 
 
 def _earlier(view: View) -> str:

@@ -13,7 +13,6 @@ from eco.core.model import (
     MEMBER,
     Data,
     Holding,
-    Medium,
     Origin,
     Presence,
     Running,
@@ -265,8 +264,7 @@ def _in_force(view: View, memory: Memory, policy: Policy) -> str:
 
 
 def _unproven_wipe(view: View, voter: Voter) -> bool:
-    weak = voter.medium is Medium.EPHEMERAL or not voter.volume
-    return weak and view.evidence(voter) is Evidence.WIPED
+    return view.may_be_twin(voter) and view.evidence(voter) is Evidence.WIPED
 
 
 def _outranked(view: View, memory: Memory, side: Side) -> str:

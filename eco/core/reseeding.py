@@ -214,8 +214,9 @@ def revival(view: View, memory: Memory, policy: Policy) -> Step | None:
         return Hold(f"the store holds snapshots of an earlier cluster, which are not known: {because}")
     source = best(view)
     if source is None:
+        mend = f" (restart eco on every node once {max(archive.condemned)} is mended)" if archive.condemned else ""
         orders = "`eco recover --accept-data-loss` begins an empty cluster, if no other is left"
-        none = unusable(view, ordered(view)) or "no snapshot of the earlier cluster in the store can be restored"
+        none = unusable(view, ordered(view)) or f"no snapshot of the earlier cluster in the store can be restored{mend}"
         return None if view.may_begin_empty else Hold(f"{none}; {orders}")
     turn = _turn(view, source)
     if turn != me:
@@ -312,7 +313,7 @@ def loss(view: View, side: Side, restored: Restored, source: DataSet | Snapshot)
 
 
 def _unsure(view: View, restored: Restored, source: DataSet | Snapshot) -> int:
-    """How many of the last entries that are kept were not known to be committed; data that was set aside cannot tell."""
+    """How many of the last entries that are kept were not known to be committed; what was set aside cannot tell."""
     if isinstance(source, Snapshot):
         return source.unsure
     committed = view.disk.committed if view.disk and source.place == MEMBER else 0

@@ -7,8 +7,9 @@ costs a little work and harms nobody. It is never a member whose data a comparis
 
 **When** follows from the store: the newest snapshot of this generation says when it was taken, whoever took it.
 So a handover neither skips nor doubles, nothing has to be remembered, and a generation that has none yet (after a
-birth, an adoption, a recovery) gets its first one at once. Another follows when a member has joined: its log begins
-with the database that it was sent, and should it survive alone and lose that one, it needs a snapshot to go on from.
+birth, an adoption, a recovery) gets its first one at once. Another follows when the voters have changed. The log of
+who has joined begins with the database that it was sent: should it survive alone and lose that one, it needs a snapshot
+to go on from. And who has left is not awaited by a recovery, so the store has to hold all that its disk does.
 
 **Whether** anything is new follows from the raft index of the last applied entry, which every change moves, those of
 users, leases and members included, and which stands still in a quiet cluster. (The key-value revision tells of keys
@@ -39,7 +40,7 @@ SKEW = 300.0
 JITTER = 0.1
 """The part of an interval by which a snapshot may come early, so that clusters do not meet at their store."""
 SPACING = 60.0
-"""Seconds after a snapshot before one is taken for a new member: those that join together share it."""
+"""Seconds after a snapshot before one is taken for a change of voters: changes that come together share it."""
 
 After: TypeAlias = Callable[[float], float]
 """The first instant after another at which a snapshot is due, by the configured rhythm."""
@@ -142,11 +143,11 @@ def choose(
 
 
 def is_outgrown(newest: Snapshot, status: MemberStatus, voters: Collection[Id], now: float) -> bool:
-    """Whether one is due at `now` for a voter that may have joined since. Never where it would not become the newest:
+    """Whether one is due at `now` as the voters may have changed since. Never where it would not become the newest:
     it would be due again and again."""
     behind = newest.term <= status.term and not reaches(newest, status.term, status.applied_index)
     spaced = abs(now - (instant(newest.taken_at) or 0.0)) >= SPACING
-    return behind and spaced and not set(voters) <= set(newest.voters)
+    return behind and spaced and set(voters) != set(newest.voters)
 
 
 def since(newest: Snapshot | None, checked: float | None, now: float) -> float | None:

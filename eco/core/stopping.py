@@ -252,20 +252,22 @@ def _leave(view: View, memory: Memory, policy: Policy) -> Step:
 
 
 def _indispensable(view: View) -> bool:
-    """Whether voters that stay would lose their quorum with me, and no supervisor waits for my end."""
-    staying = set(_voting_names(view)) - {view.o.me} - {name for name, r in view.reports.items() if r.leaving}
-    needed = view.o.me in _voting_names(view) and not affordable(view, view.o.me)
+    """Whether nodes that stay would have no quorum without me, and no supervisor waits for my end. Where no etcd tells
+    who votes, and none serves, the records do."""
+    recorded = () if view.quorum_seen else (v.name for voters in view.voter_sets for v in voters)
+    voters = set(_voting_names(view) or recorded)
+    staying = {*voters, *view.reports} - {view.o.me} - {name for name, r in view.reports.items() if r.leaving}
+    needed = view.o.me in voters and not affordable(view, view.o.me)
     return view.o.intent.stopping_since is None and bool(staying) and needed
 
 
 def _left(view: View, memory: Memory, policy: Policy, *, final: bool) -> Step:
-    process = view.o.process
-    if final or isinstance(process, Running):
+    process, why = view.o.process, dormant(view, memory, policy)
+    removed = not isinstance(process, Running) and process.exit is Exit.REMOVED
+    if isinstance(process, Running) or (final and (removed or not why or not _indispensable(view))):
         return Stop("asked to leave; etcd has stopped", then_exit=True)
     if view.o.upkeep.rewriting:
         return Hold("my database is being rewritten: etcd is started after that, so that it can be removed in order")
-    removed = process.exit is Exit.REMOVED
-    why = dormant(view, memory, policy)
     if why and not (removed or memory.cautions.rival) and process.not_before <= view.o.now:
         if doubt := unstartable(view, memory, policy):
             return Hold(doubt)

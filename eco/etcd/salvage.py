@@ -86,7 +86,7 @@ def write(directory: Path, database: Database, into: Path) -> bool:
 
 
 def _whose(directory: Path, database: Database) -> tuple[int, bytes] | None:
-    """The record that says whose the log is. Where no segment has it, it becomes any voter's, which the database knows."""
+    """The record that says whose the log is. Where no segment has it, it is any voter's of the database."""
     own = (each for each in wal.remains(directory) if each and each[0] == wal.METADATA)
     voters = ((wal.METADATA, fields(int(voter, 16), int(voter, 16))) for voter in database.voters)
     return next(chain(own, voters), None)

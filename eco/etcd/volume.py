@@ -1,15 +1,16 @@
 """Where on which volume a directory lies, so that a wiped disk can be told from one that is not mounted yet, and from a
 directory that was never the right one.
 
-A provider may name the volume, too (a PV's UID, an EBS volume's id), mounted or not; this is what the
-machine itself can tell: the filesystem's UUID, the device's name and the path on it. An empty directory in the
-place of old was wiped; one on another volume is a mount that is late, and one at another path may be a slip in the
-configuration, with all data where it was. Where a directory cannot outlive the machine or the container there is
-nothing to tell apart, and the identity is "".
+A provider may name the volume, too (a PV's UID, an EBS volume's id), mounted or not; this is what the machine itself
+can tell: the filesystem's UUID, the device's name and the path on it, and which machine it is, for those of one image
+agree in all the rest. An empty directory in the place of old was wiped; one on another volume is a mount that is
+late, and one at another path may be a slip in the configuration, with all data where it was. Where a directory cannot
+outlive the machine or the container there is nothing to tell apart, and the identity is "".
 """
 
 from __future__ import annotations
 
+import hmac
 import os
 import re
 from pathlib import Path
@@ -18,6 +19,7 @@ from msgspec import Struct
 
 MOUNTS = Path("/proc/self/mountinfo")
 UUIDS = Path("/dev/disk/by-uuid")
+MACHINE = Path("/etc/machine-id")
 
 _EPHEMERAL = frozenset({"overlay", "aufs", "tmpfs", "ramfs", "rootfs", "devtmpfs", "squashfs", "fuse.fuse-overlayfs"})
 
@@ -33,8 +35,22 @@ class _Mount(Struct, frozen=True):
     source: str
 
 
-def identity(path: Path, mounts: Path = MOUNTS, uuids: Path = UUIDS) -> str:
+def identity(path: Path, mounts: Path = MOUNTS, uuids: Path = UUIDS, machine: Path = MACHINE) -> str:
     """Name the volume that `path` lies on and its place there, or "" where nothing about it is known to be stable."""
+    place = _place(path, mounts, uuids)
+    return place and place + _machine(machine)
+
+
+def _machine(file: Path) -> str:
+    """What tells this machine from others, where anything does. Its id is not to be shown as it is (machine-id(5))."""
+    try:
+        secret = file.read_bytes().strip()
+    except OSError:
+        return ""
+    return f",machine={hmac.digest(secret, b'eco', 'sha256').hex()[:12]}" if secret else ""
+
+
+def _place(path: Path, mounts: Path, uuids: Path) -> str:
     try:
         stat, fsid, path = path.stat(), os.statvfs(path).f_fsid, path.resolve()
         if not mounts.exists():

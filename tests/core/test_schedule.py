@@ -67,12 +67,13 @@ def test_when_nothing_is_new_that_is_the_answer_until_the_next_time() -> None:
     assert isinstance(choose(old, status(101), checked=NOW - 1800, now=NOW, after=AFTER), Take)
 
 
-def test_one_is_due_for_a_new_voter_once_the_newest_is_a_minute_old() -> None:
+def test_one_is_due_for_other_voters_once_the_newest_is_a_minute_old() -> None:
     newest = replace(snapshot(60), voters=("a", "b", "c"))
 
     assert is_outgrown(newest, status(101), ("a", "b", "d"), NOW)
     assert not is_outgrown(newest, status(101), ("a", "b", "d"), NOW - 1)
-    assert not is_outgrown(newest, status(101), ("a", "b"), NOW), "who leaves needs none"
+    assert is_outgrown(newest, status(101), ("a", "b"), NOW), "who has left takes its disk along"
+    assert not is_outgrown(newest, status(101), ("a", "b", "c"), NOW)
     assert is_outgrown(snapshot(60), status(101), ("a",), NOW), "it does not tell its voters"
 
 

@@ -4,14 +4,14 @@ import os
 import shutil
 import subprocess
 import sys
-from typing import TYPE_CHECKING
+from pathlib import Path
 
 import pytest
 
 from eco.etcd.volume import identity
 
-if TYPE_CHECKING:
-    from pathlib import Path
+NAMELESS = Path(os.devnull)
+"""The id of a machine that has none."""
 
 
 def mountinfo(home: Path, *lines: str) -> Path:
@@ -42,6 +42,18 @@ def test_another_directory_of_the_same_disk_has_another(tmp_path: Path) -> None:
     assert identity(tmp_path, mounts) != identity(tmp_path / "data", mounts)
 
 
+def test_machines_of_one_image_have_different_ones(tmp_path: Path) -> None:
+    """New ones under the names of the old must not look like as many wiped disks."""
+    mounts, machine = mountinfo(tmp_path, "27 1 @ / / rw - ext4 /dev/sda rw"), tmp_path / "machine-id"
+    told = {identity(tmp_path, mounts, machine=machine)}
+    for number in ("a" * 32, "b" * 32, "b" * 32):
+        machine.write_text(f"{number}\n")
+        told.add(identity(tmp_path, mounts, machine=machine))
+
+    assert len(told) == 3
+    assert "a" * 12 not in "".join(told)
+
+
 def test_a_container_that_has_it_at_another_path_sees_the_same(tmp_path: Path) -> None:
     for name in ("one", "two"):
         (tmp_path / name).mkdir()
@@ -69,7 +81,7 @@ def test_what_does_not_outlive_the_machine_has_none_either(kind: str, tmp_path: 
 def test_a_disk_is_known_by_its_filesystem_and_its_device(tmp_path: Path) -> None:
     mounts = mountinfo(tmp_path, "27 1 @ / / rw,relatime shared:1 - ext4 /dev/nvme1n1 rw")
 
-    told = identity(tmp_path, mounts, tmp_path / "no-udev")
+    told = identity(tmp_path, mounts, tmp_path / "no-udev", NAMELESS)
 
     assert told == f"fsid={os.statvfs(tmp_path).f_fsid:x},device=nvme1n1,path={tmp_path}"
 
@@ -82,7 +94,7 @@ def test_udev_knows_the_uuid(tmp_path: Path) -> None:
     (uuids / "3333-mine").symlink_to("/dev/null")
     mounts = mountinfo(tmp_path, "27 1 0:99 / / rw - btrfs /dev/null rw")
 
-    assert identity(tmp_path, mounts, uuids) == f"uuid=3333-mine,device=null,path={tmp_path}"
+    assert identity(tmp_path, mounts, uuids, NAMELESS) == f"uuid=3333-mine,device=null,path={tmp_path}"
 
 
 def test_the_nearest_mount_counts(tmp_path: Path) -> None:
@@ -96,12 +108,12 @@ def test_the_nearest_mount_counts(tmp_path: Path) -> None:
         "29 27 0:97 / /elsewhere rw - tmpfs tmpfs rw",
     )
 
-    assert identity(inner, mounts) == "nfs4=server:/export,path=/"
-    assert identity(tmp_path, mounts).endswith(f"device=root,path={tmp_path}")
+    assert identity(inner, mounts, machine=NAMELESS) == "nfs4=server:/export,path=/"
+    assert identity(tmp_path, mounts, machine=NAMELESS).endswith(f"device=root,path={tmp_path}")
 
 
 def test_without_mountinfo_the_filesystem_id_has_to_do(tmp_path: Path) -> None:
-    told = identity(tmp_path, tmp_path / "none")
+    told = identity(tmp_path, tmp_path / "none", machine=NAMELESS)
 
     assert told == f"fsid={os.statvfs(tmp_path).f_fsid:x},device={tmp_path.stat().st_dev:x},path={tmp_path}"
 

@@ -1044,4 +1044,25 @@ FOUND = (
         "",
         "tests/agent/test_agent_backup.py::test_one_follows_a_join_and_no_more",
     ),
+    mutant(
+        "found: a wipe at another address counts as proven",
+        "eco/core/view.py",
+        " or at is None or at.name != voter.name",
+        "",
+        "tests/sim/test_ordinary_life.py::test_empty_nodes_at_other_addresses_first_watch_whether_the_old_ones_still_serve",
+    ),
+    mutant(
+        "found: a leaver ends with its etcd",
+        "eco/core/stopping.py",
+        "(final and (removed or not why or not _indispensable(view)))",
+        "final",
+        "tests/sim/test_ordinary_life.py::test_who_stays_for_the_others_starts_its_etcd_again_when_that_dies",
+    ),
+    mutant(
+        "found: a learner that is taken away is not awaited",
+        "eco/core/claims.py",
+        "{*silent, *apart}",
+        "silent",
+        "tests/sim/test_members_off_the_record.py::test_a_learner_that_reboots_is_awaited_where_the_logs_prove_nothing",
+    ),
 )

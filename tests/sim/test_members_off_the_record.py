@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING
 
 import pytest
 
+from eco.core.model import Presence
 from eco.sim.stage import healthy
 from tests.sim.stories import (
     AVAILABLE,
@@ -54,7 +55,8 @@ def test_voters_that_were_removed_by_hand_are_no_lost_majority() -> None:
     told("abc", story, policy=AVAILABLE)
 
 
-def test_a_learner_that_reboots_is_awaited_where_the_logs_prove_nothing() -> None:
+@pytest.mark.parametrize("listed", [Presence.PRESENT, Presence.LEAVING])
+def test_a_learner_that_reboots_is_awaited_where_the_logs_prove_nothing(listed: Presence) -> None:
     async def story(stage: Stage) -> None:
         cluster, behind = serving(stage), followers(stage)[0]
         stage.provider.desired = 4
@@ -68,6 +70,7 @@ def test_a_learner_that_reboots_is_awaited_where_the_logs_prove_nothing() -> Non
         await stage.until(lambda _: holds(learner, cluster.committed), WELL, "in step", every=INSTANT)
         acknowledged = cluster.committed.writes()
 
+        learner.presence = listed
         learner.lose_power()
         stage.later(400, learner.power_on)
         destroy(stage, {*"abc"} - {behind.name})

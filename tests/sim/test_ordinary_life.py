@@ -361,6 +361,23 @@ def test_members_that_have_moved_and_confirm_no_read_in_time_recover_without_los
     assert generations(told("ab", story)) == [1, 2]
 
 
+def test_empty_nodes_at_other_addresses_first_watch_whether_the_old_ones_still_serve() -> None:
+    """They may be copies, with the names and the disks' identities of their image."""
+
+    async def story(stage: Stage) -> None:
+        await stage.until(lambda _: bool(stage.snapshots), WELL, "backed up")
+        for machine in stage.machines.values():
+            machine.move(f"{machine.name}.moved")
+            wipe(machine)
+
+        await stage.for_seconds(stage.policy.alive_watch - 10)
+
+        assert not founded(2)(stage)
+        await stage.until(founded(2), WELL, "restored")
+
+    told("abc", story, loses=True)
+
+
 def test_who_is_asked_to_leave_stays_while_the_others_need_it() -> None:
     async def story(stage: Stage) -> None:
         leaver, off = followers(stage)
@@ -393,5 +410,23 @@ def test_who_stays_for_the_others_takes_part_in_their_recovery() -> None:
         wipe(off)
 
         await stage.until(founded(2), WELL, "it founds")
+        await stage.until(healthy(first.name + off.name), WELL, "it has handed over, and left")
+
+    told("abc", story)
+
+
+def test_who_stays_for_the_others_starts_its_etcd_again_when_that_dies() -> None:
+    async def story(stage: Stage) -> None:
+        leaver, off = followers(stage)
+        off.lose_power()
+        await stage.for_seconds(15)
+        assert leaver.agent is not None
+        leaver.agent.call(leaver.agent.loop.ask_to_leave)
+        await stage.for_seconds(LONG)
+
+        leaver.kill_etcd()
+
+        await stage.for_seconds(5)
+        await stage.until(lambda _: any(cluster.leads() for cluster in stage.clusters.values()), WELL, "a quorum")
 
     told("abc", story)

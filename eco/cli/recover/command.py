@@ -35,7 +35,15 @@ def _named(snapshot: str | None) -> str | None:
     return snapshot
 
 
+def _lost(named: list[str], more: list[str], *, births: bool) -> tuple[str, ...]:
+    """Names without a flag of their own count as lost, where they can mean nothing else."""
+    if more and (births or not named):
+        raise typer.BadParameter(f"what is {printable(more[0])}? write --lost, or --birth-without, before it")
+    return (*named, *more)
+
+
 def recover(  # noqa: PLR0913 -- each is an option
+    more: Annotated[list[str] | None, typer.Argument(metavar="[NODE]...", help="Further ones after --lost.")] = None,
     *,
     lost: Annotated[
         list[str] | None, typer.Option("--lost", metavar="NODE", help="Its disk will never come back. Repeatable.")
@@ -77,11 +85,16 @@ def recover(  # noqa: PLR0913 -- each is an option
 
     [bold]Examples[/bold]
     eco recover
-    eco recover --lost n2 --lost n3
+    eco recover --lost n2 n3
     eco recover --lost n2 --yes --output json
     eco recover --withdraw
     """
-    wish = ordering.Wish(tuple(lost or ()), tuple(birth_without or ()), snapshot or "", accept_data_loss)
+    wish = ordering.Wish(
+        _lost(lost or [], more or [], births=bool(birth_without)),
+        tuple(birth_without or ()),
+        snapshot or "",
+        accept_data_loss,
+    )
     if withdraw:
         _take_back(wish, config, output, dry_run=dry_run)
         return
