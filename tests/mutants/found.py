@@ -124,7 +124,7 @@ FOUND = (
     mutant(
         "found: a silent learner is not awaited",
         "eco/core/claims.py",
-        "if name in memory.cautions.last_learners]",
+        "if name in {*silent, *apart}]",
         "if False]",
         f"{UNRECORDED}a_learner_that_reboots_is_awaited_where_the_logs_prove_nothing",
     ),

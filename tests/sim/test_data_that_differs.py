@@ -45,10 +45,11 @@ def test_the_odd_one_is_replaced_and_a_sound_one_takes_a_snapshot_at_once() -> N
         await stage.until(
             lambda _: member not in serving(stage).members, MAINTENANCE.compare_interval + LONG, "it is removed"
         )
+        await stage.until(lambda _: stage.snapshots.keys() != before, 20, "a snapshot of a sound one")
         await stage.until(healthy("abc"), WELL, "well")
         await stage.for_seconds(LONG)
 
-        assert len(stage.snapshots.keys() - before) == 1
+        assert len(stage.snapshots.keys() - before) == 2, "and one for the new voter"
 
     told("abc", story, snapshots_every=10 * MAINTENANCE.compare_interval)
 

@@ -43,7 +43,7 @@ def _lost(named: list[str], more: list[str], *, births: bool) -> tuple[str, ...]
 
 
 def recover(  # noqa: PLR0913 -- each is an option
-    more: Annotated[list[str] | None, typer.Argument(metavar="[NODE]...", help="Further ones after --lost.")] = None,
+    more: Annotated[list[str] | None, typer.Argument(metavar="NODE", help="Further ones after --lost.")] = None,
     *,
     lost: Annotated[
         list[str] | None, typer.Option("--lost", metavar="NODE", help="Its disk will never come back. Repeatable.")
