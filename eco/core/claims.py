@@ -10,7 +10,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from eco.core.model import Holding, Presence
+from eco.core.model import Holding, Medium, Presence
 from eco.core.quorum import majority
 from eco.core.seeding import excused, listed, unwatched_word
 from eco.core.sight import Known, Unknown
@@ -21,6 +21,7 @@ from eco.core.survivors import (
     complete,
     generation_told,
     is_witness,
+    may_be_copies,
     ordered,
     passing,
     strangers,
@@ -156,9 +157,9 @@ def _unheard(view: View, memory: Memory, policy: Policy) -> str:
     """A listed instance that does not report may hold a learner's log: it is given some time. One that was seen to be
     a learner is awaited as a voter is, unless the frozen logs prove that it has nothing more."""
     silent, waited = strangers(view), leaderless(view, memory)
-    unheard = sorted({*memory.cautions.last_learners} - {view.o.me, *view.reports})
-    apart = {name for name in unheard if view.presence(name) is not Presence.PRESENT and _may_return(view, name)}
-    learners = [name for name in unheard if name in {*silent, *apart}]
+    leaving = {name for name, said in view.listing.items() if said is Presence.LEAVING and not view.orders}
+    unheard = {*silent, *leaving} - {view.o.me, *view.reports}
+    learners = [name for name in memory.cautions.last_learners if name in unheard]
     if learners and not complete(view, memory) and (policy.recovery_waits or waited < policy.recovery_patience):
         order = f"--lost {learners[0]}" if learners[0] in silent else "--yes"
         way_out = f"or say that it is lost: eco recover {order}"
@@ -216,6 +217,8 @@ def _too_soon(view: View, memory: Memory, policy: Policy) -> str:
     watching = f"watching the registry for a sign of life, {left:.0f} s more"
     if left > 0 and _word_alone(view):
         return f"{watching}: no disk of the last voters speaks for itself"
+    if left > 0 and may_be_copies(view, memory):
+        return f"{watching}: most voters have other addresses, as copies would whose originals still serve"
     if left > 0 and (replaced := passing(view)):
         return f"{watching}: the old pod of {listed(replaced)} may run on, if it was deleted by force"
     return ""
@@ -243,7 +246,9 @@ def _word_alone(view: View) -> bool:
 
 def _unproven(view: View, voter: Voter) -> bool:
     evidence = view.evidence(voter)
-    return evidence in {Evidence.GONE, Evidence.GIVEN_UP} or (evidence is Evidence.WIPED and view.may_be_twin(voter))
+    return evidence in {Evidence.GONE, Evidence.GIVEN_UP} or (
+        evidence is Evidence.WIPED and (voter.medium is Medium.EPHEMERAL or not voter.volume)
+    )
 
 
 def _earlier(view: View) -> str:

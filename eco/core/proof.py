@@ -13,6 +13,7 @@ from eco.core.model import (
     MEMBER,
     Data,
     Holding,
+    Medium,
     Origin,
     Presence,
     Running,
@@ -33,6 +34,7 @@ from eco.core.survivors import (
     falls_short,
     generation_told,
     is_witness,
+    may_be_copies,
     ordered,
     passing,
     reference,
@@ -252,8 +254,10 @@ def _in_force(view: View, memory: Memory, policy: Policy) -> str:
         return "I4: an etcd may run where the data is said to be lost"
     if any(view.belied(v) for v in everyone):
         return "I4: an etcd answers where a person says that the data is lost"
-    if passing(view) and waited < policy.alive_watch:
-        return "I4: pods that were deleted may run on, and the registry was not watched for long enough"
+    if (passing(view) or may_be_copies(view, memory)) and waited < policy.alive_watch:
+        return (
+            "I4: deleted pods, or the originals of copies, may run on, and the registry was not watched for long enough"
+        )
     word = {Evidence.GONE, Evidence.GIVEN_UP}
     told = [v for v in everyone if view.evidence(v) in word or _unproven_wipe(view, v)]
     alone = told != [] and not any(view.frozen(v) for v in everyone)
@@ -264,7 +268,8 @@ def _in_force(view: View, memory: Memory, policy: Policy) -> str:
 
 
 def _unproven_wipe(view: View, voter: Voter) -> bool:
-    return view.may_be_twin(voter) and view.evidence(voter) is Evidence.WIPED
+    weak = voter.medium is Medium.EPHEMERAL or not voter.volume
+    return weak and view.evidence(voter) is Evidence.WIPED
 
 
 def _outranked(view: View, memory: Memory, side: Side) -> str:

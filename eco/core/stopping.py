@@ -264,7 +264,8 @@ def _indispensable(view: View) -> bool:
 def _left(view: View, memory: Memory, policy: Policy, *, final: bool) -> Step:
     process, why = view.o.process, dormant(view, memory, policy)
     removed = not isinstance(process, Running) and process.exit is Exit.REMOVED
-    if isinstance(process, Running) or (final and (removed or not why or not _indispensable(view))):
+    needed = why != "" and not (removed or view.o.intent.paused) and _indispensable(view)
+    if isinstance(process, Running) or (final and not needed):
         return Stop("asked to leave; etcd has stopped", then_exit=True)
     if view.o.upkeep.rewriting:
         return Hold("my database is being rewritten: etcd is started after that, so that it can be removed in order")
@@ -272,4 +273,6 @@ def _left(view: View, memory: Memory, policy: Policy, *, final: bool) -> Step:
         if doubt := unstartable(view, memory, policy):
             return Hold(doubt)
         return Start(f"{why}; it is started once more, so that it can be removed in order")
+    if final:
+        return Hold("asked to leave, but without me there is no quorum: etcd has ended, and is started again soon")
     return Hold("this node is not part of the cluster, and the provider is taking it away")

@@ -110,6 +110,14 @@ def _at_home(view: View, voter: Voter) -> bool:
     return instance is None or not urls or any(url.split("://", 1)[-1] == authority(instance) for url in urls)
 
 
+def may_be_copies(view: View, memory: Memory) -> bool:
+    """Whether a majority has changed address, as copies of machines that still serve would have. Those are taken for
+    the machines themselves that have the volumes on record, and all that the store knows to have been committed."""
+    moved = any(len(_moved(view, voters)) >= majority(len(voters)) for voters in view.voter_sets)
+    frozen = (v for voters in view.voter_sets for v in voters if view.frozen(v))
+    return moved and not (complete(view, memory) and all(map(view.is_on_its_volume, frozen)))
+
+
 def strangers(view: View) -> list[str]:
     """The listed instances that do not report, are no voters on record, and are not excused by a person."""
     voters = (v for voters in view.voter_sets for v in voters)

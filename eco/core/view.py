@@ -728,11 +728,9 @@ class View:
         last = self.recorded.get(voter.member_id, voter)
         return last.medium is Medium.EPHEMERAL or volume == last.volume != ""
 
-    def may_be_twin(self, voter: Voter) -> bool:
-        """Whether an empty node of this name may be another one than the voter's, which runs on: its disk has no
-        identity, or it has another address, as the copy of a machine would."""
-        at = self.instance_at(voter.peer_urls)
-        return voter.medium is Medium.EPHEMERAL or not voter.volume or at is None or at.name != voter.name
+    def is_on_its_volume(self, voter: Voter) -> bool:
+        """Whether the node of this voter's name tells of the volume that is on record for it."""
+        return self._lay_on(voter, self._there(voter.name)[0])
 
     @property
     def spoiled(self) -> bool:

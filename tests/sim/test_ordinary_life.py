@@ -361,14 +361,18 @@ def test_members_that_have_moved_and_confirm_no_read_in_time_recover_without_los
     assert generations(told("ab", story)) == [1, 2]
 
 
-def test_empty_nodes_at_other_addresses_first_watch_whether_the_old_ones_still_serve() -> None:
-    """They may be copies, with the names and the disks' identities of their image."""
+@pytest.mark.parametrize(("empty", "copied"), [("abc", ""), ("ab", ""), ("", "abc")])
+def test_nodes_at_other_addresses_first_watch_whether_the_old_ones_still_serve(empty: str, copied: str) -> None:
+    """They may be copies: empty ones with the identities of their image's disks, or others with the data."""
 
     async def story(stage: Stage) -> None:
         await stage.until(lambda _: bool(stage.snapshots), WELL, "backed up")
         for machine in stage.machines.values():
             machine.move(f"{machine.name}.moved")
-            wipe(machine)
+            if machine.name in empty:
+                wipe(machine)
+            if machine.name in copied:
+                machine.volume.id += ",machine=another"
 
         await stage.for_seconds(stage.policy.alive_watch - 10)
 

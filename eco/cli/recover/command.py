@@ -38,7 +38,7 @@ def _named(snapshot: str | None) -> str | None:
 def _lost(named: list[str], more: list[str], *, births: bool) -> tuple[str, ...]:
     """Names without a flag of their own count as lost, where they can mean nothing else."""
     if more and (births or not named):
-        raise typer.BadParameter(f"what is {printable(more[0])}? write --lost, or --birth-without, before it")
+        raise typer.BadParameter(f"{printable(more[0])} needs a flag of its own: --lost or --birth-without")
     return (*named, *more)
 
 
