@@ -255,9 +255,7 @@ def _in_force(view: View, memory: Memory, policy: Policy) -> str:
     if any(view.belied(v) for v in everyone):
         return "I4: an etcd answers where a person says that the data is lost"
     if (passing(view) or may_be_copies(view, memory)) and waited < policy.alive_watch:
-        return (
-            "I4: deleted pods, or the originals of copies, may run on, and the registry was not watched for long enough"
-        )
+        return "I4: deleted pods or the originals of copies may run on: the registry was not watched for long enough"
     word = {Evidence.GONE, Evidence.GIVEN_UP}
     told = [v for v in everyone if view.evidence(v) in word or _unproven_wipe(view, v)]
     alone = told != [] and not any(view.frozen(v) for v in everyone)

@@ -264,12 +264,13 @@ def _indispensable(view: View) -> bool:
 def _left(view: View, memory: Memory, policy: Policy, *, final: bool) -> Step:
     process, why = view.o.process, dormant(view, memory, policy)
     removed = not isinstance(process, Running) and process.exit is Exit.REMOVED
-    needed = why != "" and not (removed or view.o.intent.paused) and _indispensable(view)
+    startable = why != "" and not (removed or memory.cautions.rival)
+    needed = startable and not view.o.intent.paused and _indispensable(view)
     if isinstance(process, Running) or (final and not needed):
         return Stop("asked to leave; etcd has stopped", then_exit=True)
     if view.o.upkeep.rewriting:
         return Hold("my database is being rewritten: etcd is started after that, so that it can be removed in order")
-    if why and not (removed or memory.cautions.rival) and process.not_before <= view.o.now:
+    if startable and process.not_before <= view.o.now:
         if doubt := unstartable(view, memory, policy):
             return Hold(doubt)
         return Start(f"{why}; it is started once more, so that it can be removed in order")

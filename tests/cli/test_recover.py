@@ -356,3 +356,10 @@ async def test_an_empty_name_of_a_snapshot_orders_nothing(eco: Eco, config: Path
 
     assert result.exit_code == 2
     assert not await ordered(registry)
+
+
+@pytest.mark.parametrize("flags", [(), ("--lost", "n3", "--birth-without", "n1")])
+async def test_a_name_without_a_flag_that_explains_it_is_not_taken_for_lost(eco: Eco, flags: tuple[str, ...]) -> None:
+    result = await eco("recover", *flags, "n2", "--yes")
+
+    assert "n2 needs a flag of its own" in result.stderr

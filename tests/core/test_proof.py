@@ -444,7 +444,7 @@ def test_the_word_of_a_provider_counts_after_the_registry_was_watched_unless_a_d
 def test_a_pod_that_was_deleted_may_run_on_although_the_last_one_is_frozen() -> None:
     pods = tuple(replace(voter(name), medium=Medium.EPHEMERAL) for name in "abc")
     o = scene(ready(), {"b": nothing("b"), "c": nothing("c")}, charters=(founding(founders=pods),))
-    assert refusal(found, o, UNWATCHED).startswith("I4: pods that were deleted may run on")
+    assert refusal(found, o, UNWATCHED).startswith("I4: deleted pods or the originals of copies may run on")
     assert obstacle_to_claim(View(o), UNWATCHED, POLICY).endswith(
         "the old pod of b and c may run on, if it was deleted by force"
     )
