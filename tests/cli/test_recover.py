@@ -95,10 +95,11 @@ async def test_without_flags_it_shows_and_orders_nothing(eco: Eco, config: Path,
     assert (await registry.look()).orders == ()
 
 
+@pytest.mark.parametrize("lost", [("--lost", "n2", "--lost", "n3"), ("--lost", "n2", "n3")])
 async def test_unconfirmed_it_shows_what_would_follow_and_ends_with_3(
-    eco: Eco, config: Path, registry: Registry
+    eco: Eco, config: Path, registry: Registry, lost: tuple[str, ...]
 ) -> None:
-    result = await eco("recover", "--lost", "n2", "n3", "--config", config)
+    result = await eco("recover", *lost, "--config", config)
 
     assert result.exit_code == 3
     assert "Generation 2 would begin from the log of n1" in result.stdout

@@ -488,6 +488,8 @@ async def test_a_lone_voters_copy_does_not_lead_however_many_election_time_outs_
     extracted = await extract(member, work, binaries=each.binaries, progress=lambda *_: None, applying=hasty)
 
     assert bolt.read(extracted.db).consistent_index == extracted.last_index
+    assert extracted.dropped is None
+    assert len(await each.holds(extracted.db)) == 501
     assert await each.lease(extracted.db, 7) == (2, [])
 
 
