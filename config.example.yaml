@@ -35,6 +35,12 @@ eco:
   # lose their place; much longer, and the cluster goes on without a reserve. At least check-interval.
   #unhealthy-member-ttl: 3m
 
+  # Whether empty nodes beside an empty store begin a new, empty cluster. automatic: they do. manual:
+  # they wait until a person asks for it (eco recover --accept-data-loss). Set it once a cluster holds
+  # data that matters: nothing else tells a new cluster from one that has lost every disk and looks at
+  # the wrong store. Joins, recoveries and restores from snapshots go on by themselves either way.
+  #birth: automatic
+
   # What is done when the majority is lost for good. The cluster recovers by itself, from the best data
   # that is left. safest: it first waits until every voter that may still live has been heard, or is
   # proven lost. available: it goes on without those of which nothing is known after

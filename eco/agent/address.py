@@ -2,7 +2,8 @@
 
 It gives this node its own address and its peers' when the provider is silent at the start, so
 that an unreachable provider never keeps an etcd from starting. No other conclusion is drawn from it.
-Where a voter was that nobody lists any more, the registry remembers (`struck_off`, `omitted`).
+Where a voter was that nobody lists any more, the registry remembers (`struck_off`, `omitted`); where I was, my
+data (`former`).
 """
 
 from __future__ import annotations
@@ -21,7 +22,7 @@ from eco.core.view import authority
 if TYPE_CHECKING:
     from pathlib import Path
 
-    from eco.core.model import Group, RegistryView, Voter
+    from eco.core.model import Disk, Group, RegistryView
 
 WHAT = "The group"
 
@@ -74,17 +75,30 @@ def _unlisted(registry: RegistryView, group: Group) -> tuple[Instance, ...]:
     founders = next((charter.founders for charter in reversed(registry.charters) if charter.founders), ())
     voters = [*founders, *(voter for roster in registry.rosters for voter in roster.voters)]
     listed, taken = {each.name for each in group.instances}, {authority(each) for each in group.instances}
-    was = {voter.name: _home(voter, group.instances[0]) for voter in voters if voter.name not in listed}
+    was = {
+        voter.name: _home(voter.name, voter.peer_urls, group.instances[0])
+        for voter in voters
+        if voter.name not in listed
+    }
     return tuple(home for home in was.values() if home is not None and authority(home) not in taken)
 
 
-def _home(voter: Voter, like: Instance) -> Instance | None:
+def former(disk: Sight[Disk], me: Instance | None) -> Instance | None:
+    """Where my data says that its member is, if that is another machine: mine has moved, or is a copy of that one.
+    Nowhere for frozen data, which is not started."""
+    if isinstance(disk, Unknown) or disk.value.stamp.pledge is not None or me is None:
+        return None
+    home = _home(me.name, disk.value.peer_urls.get(disk.value.member_id, ()), me)
+    return home if home is not None and home.address != me.address else None
+
+
+def _home(name: str, peer_urls: tuple[str, ...], like: Instance) -> Instance | None:
     """Where its peers reached it. Its client port is not known, and its agent is taken to listen where others do."""
-    for url in voter.peer_urls:
+    for url in peer_urls:
         try:
             parts = urlsplit(url)
             if parts.hostname and parts.port:
-                return Instance(voter.name, parts.hostname, parts.port, parts.port, like.status_port)
+                return Instance(name, parts.hostname, parts.port, parts.port, like.status_port)
         except ValueError:
             continue
     return None

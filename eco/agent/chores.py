@@ -19,7 +19,6 @@ from eco.agent.journal import gist
 from eco.agent.telling import Telling
 from eco.core.model import Beat, Data, Observation, Running
 from eco.core.news import news
-from eco.core.reseeding import BEAT
 from eco.core.sight import Known, Unknown
 from eco.core.survivors import told_registry
 from eco.core.view import View, view_of
@@ -35,9 +34,11 @@ if TYPE_CHECKING:
 
 log = logging.getLogger(__name__)
 
+BEAT = 10.0
+"""Seconds after which the leader's agent counts `alive` on, at its next look (`Policy.beat_watch`)."""
 SILENT = 90.0
-"""Seconds for which the registry's `alive` counter stands still before whoever else serves counts on: those between two
-beats of the leader's agent, and how late the last one may be seen."""
+"""Seconds for which that counter stands still before whoever else serves counts on: more than those between two beats,
+and how late the last one may be seen."""
 PULSE = 1.0
 """Seconds between two looks at my own etcd alone."""
 READ_EVERY = 3

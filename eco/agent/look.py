@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, ParamSpec, TypeVar
 
 from msgspec.structs import replace
 
-from eco.agent.address import omitted, struck_off
+from eco.agent.address import former, omitted, struck_off
 from eco.core.model import (
     NOT_ASKED,
     NOT_RUNNING,
@@ -122,9 +122,10 @@ class Looker:
         asked = {
             i.name: asyncio.ensure_future(_sight(deadline, self.world.peers.ask, i, urgent=urgent)) for i in others
         }
-        registry, mine, _ = await asyncio.gather(
+        registry, mine, namesake, _ = await asyncio.gather(
             _sight(max(deadline, PATIENCE), self.world.registry.look),
             self._mine(instance, known, deadline) if running else _instead(NOT_RUNNING),
+            self._namesake(None if running else former(disk, instance)),
             asyncio.gather(*asked.values()),
         )
         peers: dict[str, Sight[Report]] = {name: task.result() for name, task in asked.items()}
@@ -153,6 +154,7 @@ class Looker:
             instance=instance,
             peers=peers,
             probes=probes,
+            namesake=namesake,
             mine=mine,
             theirs=theirs,
             archive=archive,
@@ -194,6 +196,11 @@ class Looker:
         if isinstance(process, Running) and process.pid == self._outgrown:
             return Known(replace(disk, last_term=0, last_index=0, committed=0))
         return Known(disk)
+
+    async def _namesake(self, home: Instance | None) -> Report | None:
+        """The report of whoever goes by my name there. Even a hasty look waits for it: a start would displace it."""
+        sight = await _sight(PATIENCE, self.world.peers.ask, home, urgent=False) if home is not None else None
+        return sight.value if isinstance(sight, Known) else None
 
     async def _snapshots(
         self, disk: Sight[Disk], registry: Sight[RegistryView], peers: dict[str, Sight[Report]], deadline: float

@@ -117,6 +117,7 @@ def _policy(eco: Eco) -> Policy:
     return Policy(
         unhealthy_member_ttl=eco.unhealthy_member_ttl,
         leaderless=10 * eco.etcd.election_timeout,
+        born_unasked=eco.birth == "automatic",
         recovery_waits=eco.recovery == "safest",
         recovery_patience=eco.recovery_patience,
         final_patience=eco.snapshot.final_timeout if backups else 0.0,

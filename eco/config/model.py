@@ -258,6 +258,9 @@ class Eco:
     unhealthy_member_ttl: float = key(Duration("m", 1.0, YEAR), 3 * MINUTE)
     """Seconds that a voter may answer nobody before it is replaced, if a replacement waits. Too short replaces members
     that only reboot; too long leaves the cluster without reserve."""
+    birth: str = key(Word("automatic", "manual"), "automatic")
+    """Whether empty nodes beside an empty store begin a new cluster: automatic, or manual, which waits for eco recover
+    --accept-data-loss. Nothing else tells a new cluster from one that has lost all disks and looks at a wrong store."""
     recovery: str = key(Word("safest", "available"), "safest")
     """What a cluster does that has lost its majority for good: safest waits until every voter that may live has been
     heard or is proven lost; available goes on without those of which nothing is known after recovery-patience, if they

@@ -21,12 +21,12 @@ from eco.core.survivors import (
     complete,
     generation_told,
     is_witness,
-    may_be_copies,
     ordered,
     passing,
     strangers,
     told_registry,
     unusable,
+    watch_for_originals,
 )
 from eco.core.view import Evidence, View
 
@@ -213,15 +213,16 @@ def _too_soon(view: View, memory: Memory, policy: Policy) -> str:
         return "no quorum serves at this look: it may be an ordinary election"
     if word := unwatched_word(view, memory, policy):
         return word
-    left = policy.alive_watch - leaderless(view, memory)
-    watching = f"watching the registry for a sign of life, {left:.0f} s more"
-    if left > 0 and _word_alone(view):
-        return f"{watching}: no disk of the last voters speaks for itself"
-    if left > 0 and may_be_copies(view, memory):
-        return f"{watching}: most voters have other addresses, as copies would whose originals still serve"
-    if left > 0 and (replaced := passing(view)):
-        return f"{watching}: the old pod of {listed(replaced)} may run on, if it was deleted by force"
-    return ""
+    patience, pods = policy.alive_watch, passing(view)
+    if _word_alone(view):
+        doubt = "no disk of the last voters speaks for itself"
+    elif pods:
+        doubt = f"the old pod of {listed(pods)} may run on, if it was deleted by force"
+    else:
+        patience = watch_for_originals(view, memory, policy)
+        doubt = "most voters have other addresses, as copies would whose originals still serve"
+    left = patience - leaderless(view, memory)
+    return f"watching the registry for a sign of life, {left:.0f} s more: {doubt}" if left > 0 else ""
 
 
 def _too_often(view: View, memory: Memory) -> str:

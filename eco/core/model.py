@@ -847,6 +847,9 @@ class Observation(Struct, frozen=True):
     """My advertised peer URL."""
     peers: Mapping[str, Sight[Report]] = field(default_factory=dict)
     probes: Mapping[str, Sight[bool]] = field(default_factory=dict)
+    namesake: Report | None = None
+    """What an agent of my name says at the address that my data has for its member, where that is not mine; asked
+    while my etcd does not run."""
     mine: Sight[Cluster] = NOT_RUNNING
     theirs: Sight[Cluster] = NOT_SERVED
     archive: Sight[ArchiveView] = NOT_ASKED

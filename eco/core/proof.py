@@ -34,11 +34,11 @@ from eco.core.survivors import (
     falls_short,
     generation_told,
     is_witness,
-    may_be_copies,
     ordered,
     passing,
     reference,
     strangers,
+    watch_for_originals,
 )
 from eco.core.view import Evidence, View
 
@@ -254,7 +254,7 @@ def _in_force(view: View, memory: Memory, policy: Policy) -> str:
         return "I4: an etcd may run where the data is said to be lost"
     if any(view.belied(v) for v in everyone):
         return "I4: an etcd answers where a person says that the data is lost"
-    if (passing(view) or may_be_copies(view, memory)) and waited < policy.alive_watch:
+    if waited < (policy.alive_watch if passing(view) else watch_for_originals(view, memory, policy)):
         return "I4: deleted pods or the originals of copies may run on: the registry was not watched for long enough"
     word = {Evidence.GONE, Evidence.GIVEN_UP}
     told = [v for v in everyone if view.evidence(v) in word or _unproven_wipe(view, v)]

@@ -59,7 +59,7 @@ if TYPE_CHECKING:
     from eco.core.policy import Policy
 
 BEAT = 60.0
-"""Seconds between two signs of life in the registry, `alive`: how much later than the last of them the end may be."""
+"""Seconds between two signs of life in the registry, at most: how much later than the last of them the end may be."""
 
 
 # ---------------------------------------------------------------- is it a case for it?

@@ -29,6 +29,9 @@ def birth(view: View, memory: Memory, policy: Policy) -> Step:
     obstacle = obstacle_to_birth(view, memory, policy)
     if obstacle:
         return Hold(obstacle)
+    if not (policy.born_unasked or view.may_begin_empty):
+        wrong = "if this cluster has lived, mount its disks or correct eco.snapshot and eco.cluster"
+        return Hold(f"nodes and store are empty, and eco.birth is manual: {wrong}; {ANEW}")
     founders = present(view)
     first = founders[0].name
     if first != view.o.me:

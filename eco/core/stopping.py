@@ -33,7 +33,7 @@ if TYPE_CHECKING:
     from collections.abc import Collection
 
     from eco.core.decision import Memory
-    from eco.core.model import Id
+    from eco.core.model import Id, Stopped
     from eco.core.policy import Policy
     from eco.core.view import View
 
@@ -234,7 +234,7 @@ def _leave(view: View, memory: Memory, policy: Policy) -> Step:
     asked = min(orders, default=None)
     final = asked is not None
     if not isinstance(view.o.process, Running):
-        return _left(view, memory, policy, final=final)
+        return _left(view, memory, policy, view.o.process, final=final)
     waited = view.o.now - asked if asked is not None else 0.0
     if final and waited >= policy.leave_patience and not _indispensable(view):
         return Stop(f"asked to leave {waited:.0f} s ago; waiting no longer to be removed", then_exit=True)
@@ -261,12 +261,11 @@ def _indispensable(view: View) -> bool:
     return view.o.intent.stopping_since is None and bool(staying) and needed
 
 
-def _left(view: View, memory: Memory, policy: Policy, *, final: bool) -> Step:
-    process, why = view.o.process, dormant(view, memory, policy)
-    removed = not isinstance(process, Running) and process.exit is Exit.REMOVED
-    startable = why != "" and not (removed or memory.cautions.rival)
+def _left(view: View, memory: Memory, policy: Policy, process: Stopped, *, final: bool) -> Step:
+    why = dormant(view, memory, policy)
+    startable = why != "" and not (process.exit is Exit.REMOVED or memory.cautions.rival)
     needed = startable and not view.o.intent.paused and _indispensable(view)
-    if isinstance(process, Running) or (final and not needed):
+    if final and not needed:
         return Stop("asked to leave; etcd has stopped", then_exit=True)
     if view.o.upkeep.rewriting:
         return Hold("my database is being rewritten: etcd is started after that, so that it can be removed in order")

@@ -22,6 +22,7 @@ if TYPE_CHECKING:
 
     from eco.core.decision import Memory
     from eco.core.model import ArchiveView, Disk, Id, Order, RegistryView, Report, Voter, Work
+    from eco.core.policy import Policy
 
 SPARES = 3
 """Snapshots that are tried in place of a database that is garbage."""
@@ -110,12 +111,15 @@ def _at_home(view: View, voter: Voter) -> bool:
     return instance is None or not urls or any(url.split("://", 1)[-1] == authority(instance) for url in urls)
 
 
-def may_be_copies(view: View, memory: Memory) -> bool:
-    """Whether a majority has changed address, as copies of machines that still serve would have. Those are taken for
-    the machines themselves that have the volumes on record, and all that the store knows to have been committed."""
-    moved = any(len(_moved(view, voters)) >= majority(len(voters)) for voters in view.voter_sets)
+def watch_for_originals(view: View, memory: Memory, policy: Policy) -> float:
+    """Seconds without a quorum before a claim, where a majority has changed address, as copies of machines that still
+    serve would have. Who has the volumes on record, and all that the store knows to have been committed, awaits no more
+    than a leader's next beat."""
+    if not any(len(_moved(view, voters)) >= majority(len(voters)) for voters in view.voter_sets):
+        return 0.0
     frozen = (v for voters in view.voter_sets for v in voters if view.frozen(v))
-    return moved and not (complete(view, memory) and all(map(view.is_on_its_volume, frozen)))
+    alike = complete(view, memory) and all(map(view.is_on_its_volume, frozen))
+    return min(policy.leaderless + policy.beat_watch, policy.alive_watch) if alike else policy.alive_watch
 
 
 def strangers(view: View) -> list[str]:

@@ -56,7 +56,7 @@ def vet(step: Step, view: View, memory: Memory, policy: Policy) -> str:  # noqa:
         case Found(restored=True):
             return proof.founding(step, view, memory, policy)
         case Found():
-            return _found(step, view) or proof.word(view, memory, policy)
+            return _found(step, view, policy) or proof.word(view, memory, policy)
         case Freeze():
             return proof.freeze(step, view, memory, policy)
         case Burn():
@@ -101,7 +101,7 @@ def vet(step: Step, view: View, memory: Memory, policy: Policy) -> str:  # noqa:
             assert_never(step)
 
 
-def _found(step: Found, view: View) -> str:
+def _found(step: Found, view: View, policy: Policy) -> str:
     registry, disk = view.registry, view.disk
     if registry is None or view.group is None or disk is None:
         return "I4: registry, provider or my own disk is unknown"
@@ -110,6 +110,8 @@ def _found(step: Found, view: View) -> str:
     accepted = view.may_begin_empty
     if registry.snapshots and not accepted:
         return "I1: the store holds snapshots"
+    if not (policy.born_unasked or accepted):
+        return "I4: nobody has asked for an empty cluster"
     lived = registry.alive.counter > 0 or (
         view.charter is not None and (view.rosters or view.charter.origin is not Origin.NOTHING)
     )

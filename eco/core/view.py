@@ -1012,7 +1012,9 @@ class View:
     def doubled(self) -> str:
         """What says that my member runs on another machine, of which this is a copy: etcd counts both for one."""
         sight = self.theirs.statuses.get(self.my_id) if self.theirs is not None and self.my_id else None
-        if not isinstance(sight, Known) or isinstance(self.o.process, Running):
+        other = self.o.namesake
+        runs = other is not None and other.holding is Holding.RUNNING and other.member_id == self.my_id != ""
+        if not (runs or isinstance(sight, Known)) or isinstance(self.o.process, Running):
             return ""
         return f"{self.o.me} serves as member {self.my_id} already, on another machine: this one is a copy of it"
 

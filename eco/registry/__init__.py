@@ -251,8 +251,13 @@ class Registry:
         past = {}
         for charter in charters:
             if charter.verdict is Verdict.FOUNDS and charter.number < newest:
-                rosters = await self._all(Roster, _unsettled(keys, charter.number))
-                voters = [*charter.founders, *(voter for roster in rosters for voter in roster.voters)]
+                unsettled = _unsettled(keys, charter.number)
+                rosters = await self._all(Roster, unsettled)
+                settled = any(where.removesuffix(".json") + ".confirmed.json" in keys for where in unsettled)
+                voters = [
+                    *(() if settled else charter.founders),
+                    *(voter for roster in rosters for voter in roster.voters),
+                ]
                 past[charter.number] = tuple({voter.member_id: voter for voter in voters}.values())
         return past
 

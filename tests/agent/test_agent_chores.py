@@ -12,11 +12,10 @@ import pytest
 from msgspec.structs import replace
 
 from eco.agent.act import Actor
-from eco.agent.chores import MOST_PACES, MOST_PATIENT, Herald, Pulse, Records, _next_look, watch_provider
+from eco.agent.chores import BEAT, MOST_PACES, MOST_PATIENT, Herald, Pulse, Records, _next_look, watch_provider
 from eco.agent.credentials import Credentials, Wish
 from eco.core.decision import Memory
 from eco.core.model import Beat, Exit, Group, RegistryView, Roster, Stopped
-from eco.core.reseeding import BEAT
 from eco.core.sight import Known, Unknown
 from eco.core.steps import SetAside
 from eco.core.view import View

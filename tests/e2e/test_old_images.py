@@ -92,8 +92,9 @@ def test_a_machine_from_when_it_was_alone_does_not_lead_by_itself(new_fleet: Cal
     assert len(fleet.founded()) == (2 if others == "b" else 1)
 
 
-def test_a_copy_of_a_machine_does_not_run_beside_it(new_fleet: Callable[..., Fleet]) -> None:
-    """The list has names that lead to the original. etcd would count the answers of both for one member's."""
+@pytest.mark.parametrize("listed", ["the originals", "copies"])
+def test_a_copy_of_a_machine_does_not_run_beside_it(new_fleet: Callable[..., Fleet], listed: str) -> None:
+    """Its data leads to the originals, whatever its list does. etcd would count the answers of both for one member's."""
     fleet = new_fleet(extra=QUICK)
     fleet.start()
     fleet.healthy(BEGINS)
@@ -113,6 +114,10 @@ def test_a_copy_of_a_machine_does_not_run_beside_it(new_fleet: Callable[..., Fle
     settings = yaml.safe_load(original.config.read_text())
     settings["eco"]["etcd"]["data-dir"] = str(copy.data)
     settings["eco"]["listen-address"] = copy.address
+    if listed == "copies":
+        copies = {name: fleet.fresh_address() for name in fleet.nodes} | {copy.name: copy.address}
+        fleet.group.tell("copy", copies, len(copies))
+        settings["eco"]["asg"]["file"] = str(fleet.group.file("copy"))
     copy.config.write_text(yaml.safe_dump(settings))
     fleet.start(original.name)
     fleet.healthy(WELL)

@@ -197,6 +197,34 @@ def test_no_reboot_but_a_persons_word_begins_an_empty_cluster_in_a_store_that_lo
     fleet.healthy(within=WAITS)
 
 
+def test_a_manual_birth_takes_an_order_and_a_restore_does_not(new_fleet: Callable[..., Fleet]) -> None:
+    fleet = new_fleet(extra={**QUICK, "birth": "manual"})
+    fleet.start()
+    fleet["a"].says("eco.birth is manual", within=WAITS)
+    throughout(lambda: not any(fleet.store.rglob("charters/*")), 3, "nothing is founded")
+    assert recover(fleet["b"], "--accept-data-loss", "--yes").returncode == 0
+    fleet.healthy(within=WAITS)
+    fleet["a"].etcd.put("kept", "1")
+    for node in fleet.nodes.values():
+        node.terminate()
+    assert [node.ended(WAITS) for node in fleet.nodes.values()] == [0, 0, 0]
+
+    destroy(fleet.nodes.values())
+    fleet.lose_store()
+    fleet.store.unlink()
+    fleet.start()
+    fleet["a"].says("eco.birth is manual", within=WAITS)
+    throughout(lambda: not any(fleet.store.rglob("charters/*")), 3, "nothing is founded")
+
+    power_off(fleet.nodes.values())
+    shutil.rmtree(fleet.store)
+    fleet.store.touch()
+    fleet.find_store()
+    revive(fleet.nodes.values())
+    fleet.healthy(within=2 * WAITS)
+    assert len(fleet["a"].etcd.everything("kept")) == 1
+
+
 def test_an_order_leads_past_an_entry_that_every_etcd_dies_of(new_fleet: Callable[..., Fleet]) -> None:
     """etcd commits the name of a role before it finds that its database takes no key so long."""
     fleet = new_fleet(extra=QUICK)

@@ -1047,15 +1047,15 @@ FOUND = (
     mutant(
         "found: copies at other addresses are taken for the machines themselves",
         "eco/core/survivors.py",
-        "return moved and not",
-        "return False and not",
+        "if alike else policy.alive_watch",
+        "if alike else policy.beat_watch",
         "tests/sim/test_ordinary_life.py::test_nodes_at_other_addresses_first_watch_whether_the_old_ones_still_serve",
     ),
     mutant(
         "found: a leaver ends with its etcd",
         "eco/core/stopping.py",
-        "(final and not needed)",
-        "final",
+        "if final and not needed:",
+        "if final:",
         "tests/sim/test_ordinary_life.py::test_who_stays_for_the_others_starts_its_etcd_again_when_that_dies",
     ),
     mutant(
@@ -1064,5 +1064,19 @@ FOUND = (
         "{*silent, *leaving}",
         "{*silent}",
         "tests/sim/test_members_off_the_record.py::test_a_learner_that_reboots_is_awaited_where_the_logs_prove_nothing",
+    ),
+    mutant(
+        "found: whole copies found at once",
+        "eco/core/survivors.py",
+        "min(policy.leaderless + policy.beat_watch, policy.alive_watch)",
+        "0.0",
+        "tests/sim/test_ordinary_life.py::test_whole_copies_of_an_idle_cluster_found_nothing_while_it_beats",
+    ),
+    mutant(
+        "found: a leader beats too seldom for copies to see it",
+        "eco/agent/chores.py",
+        "BEAT = 10.0",
+        "BEAT = 60.0",
+        "tests/sim/test_ordinary_life.py::test_a_leader_beats_within_the_time_that_copies_watch_for_it",
     ),
 )

@@ -139,7 +139,7 @@ async def test_the_past_names_every_voter_that_an_earlier_generation_may_have_ha
         )
     ).look()
 
-    assert view.past == {1: (A, B, C, D)}
+    assert view.past == {1: (A, B, D)}, "c had been removed for certain, founder or not"
     assert view.rosters == ()
 
 

@@ -7,6 +7,7 @@ from functools import partial
 from typing import TYPE_CHECKING
 
 import pytest
+from msgspec.structs import replace
 
 from eco.core.model import Presence
 from eco.sim.stage import Stage, healthy
@@ -23,6 +24,7 @@ from tests.sim.stories import (
     leader,
     played,
     serving,
+    sign_of_life,
     told,
     wipe,
 )
@@ -380,6 +382,37 @@ def test_nodes_at_other_addresses_first_watch_whether_the_old_ones_still_serve(e
         await stage.until(founded(2), WELL, "restored")
 
     told("abc", story, loses=True)
+
+
+def test_a_leader_beats_within_the_time_that_copies_watch_for_it() -> None:
+    async def story(stage: Stage) -> None:
+        await stage.until(lambda _: bool(stage.snapshots), WELL, "backed up")
+        for _ in range(10):
+            before = sign_of_life(stage)["counter"]
+            await stage.for_seconds(stage.policy.beat_watch)
+            assert sign_of_life(stage)["counter"] > before
+
+    told("abc", story)
+
+
+def test_whole_copies_of_an_idle_cluster_found_nothing_while_it_beats() -> None:
+    """Nothing but their addresses tells them from the machines themselves."""
+
+    async def story(stage: Stage) -> None:
+        await stage.until(lambda _: bool(stage.snapshots), WELL, "backed up")
+        for machine in stage.machines.values():
+            machine.move(f"{machine.name}.moved")
+        for _ in range(10):
+            await stage.for_seconds(stage.policy.beat_watch)
+            agent = stage.machines["a"].agent
+            assert agent is not None
+            last = (await agent.world.registry.look()).alive
+            await agent.world.registry.beat(replace(last, counter=last.counter + 1))
+
+        assert not founded(2)(stage)
+        await stage.until(founded(2), WELL, "founded once they are silent")
+
+    told("abc", story)
 
 
 def test_who_is_asked_to_leave_stays_while_the_others_need_it() -> None:

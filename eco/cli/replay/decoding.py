@@ -153,6 +153,7 @@ _OBSERVATION: dict[str, Read] = {
     "peer_url": _plain(str),
     "peers": _by_name(_sight(_plain(Report))),
     "probes": _by_name(_sight(_plain(bool))),
+    "namesake": _plain(Report | None),
     "mine": _sight(_cluster),
     "theirs": _sight(_cluster),
     "archive": _sight(_plain(ArchiveView)),
