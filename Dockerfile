@@ -1,7 +1,7 @@
 # eco with the etcd that it runs, for linux/amd64 and linux/arm64.
 #
 #   docker build -t eco .
-#   docker run -v eco:/var/lib/etcd -v $PWD/eco.yaml:/etc/eco/eco.yaml:ro eco
+#   docker run -v eco:/var/lib/etcd -v $PWD/eco.yaml:/etc/eco/eco.yaml:ro -v /etc/machine-id:/etc/machine-id:ro eco
 #
 # It runs as user 2379 and writes nothing but its data directory and /tmp. `eco run` is a proper first process: it passes
 # signals on and leaves no zombies. The base image can be another, from a mirror and by its digest, say:

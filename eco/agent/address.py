@@ -89,7 +89,7 @@ def former(disk: Sight[Disk], me: Instance | None) -> Instance | None:
     if isinstance(disk, Unknown) or disk.value.stamp.pledge is not None or me is None:
         return None
     home = _home(me.name, disk.value.peer_urls.get(disk.value.member_id, ()), me)
-    return home if home is not None and home.address != me.address else None
+    return home if home is not None and home.address != me.address.lower() else None
 
 
 def _home(name: str, peer_urls: tuple[str, ...], like: Instance) -> Instance | None:

@@ -227,6 +227,8 @@ class Backups:
             return await self._save(view, status, because)
         if not self._failed_saving:
             self._recovered()
+        if self._missed():  # the owner may have ended since the last look
+            self.changed()
         return SnapshotOutcome("another node takes it")
 
     async def _up_to_date(self, view: View) -> MemberStatus:
@@ -252,7 +254,7 @@ class Backups:
         newest = self._newest(view)
         if newest is not None and self._is_suspect(newest):
             return Take("the members' data differed after the newest was taken")
-        if newest is not None and is_outgrown(newest, status, _voters(view), self._now()):
+        if newest is not None and is_outgrown(newest, status, _voters(view), self._now(), view.rosters):
             return Take("the voters have changed since the newest")
         checked = self._checked_at(newest)
         return choose(newest, status, checked=checked, now=self._now(), after=self._after)

@@ -38,6 +38,7 @@ if TYPE_CHECKING:
 UNLISTED = "it answers, and the provider does not list it: bring it back into the group"
 OTHER_DATA = "whose disk holds the data of another: put the right one back"
 NAMELESS = "whose data has lost its stamp and its log: it counts, but may not be all that this voter held"
+COPIES = "most voters have other addresses, as copies would whose originals still serve"
 RELAPSES, RELAPSE = 4, 600.0
 """So many generations within so many seconds are enough, where the founder's data is damaged again."""
 
@@ -213,15 +214,23 @@ def _too_soon(view: View, memory: Memory, policy: Policy) -> str:
         return "no quorum serves at this look: it may be an ordinary election"
     if word := unwatched_word(view, memory, policy):
         return word
-    patience, pods = policy.alive_watch, passing(view)
     if _word_alone(view):
-        doubt = "no disk of the last voters speaks for itself"
-    elif pods:
+        return _watching(view, memory, policy.alive_watch, "no disk of the last voters speaks for itself")
+    if pods := passing(view):
         doubt = f"the old pod of {listed(pods)} may run on, if it was deleted by force"
-    else:
-        patience = watch_for_originals(view, memory, policy)
-        doubt = "most voters have other addresses, as copies would whose originals still serve"
-    left = patience - leaderless(view, memory)
+        return _watching(view, memory, policy.alive_watch, doubt)
+    return _watching(view, memory, watch_for_originals(view, memory, policy), COPIES)
+
+
+def copied(view: View, memory: Memory, policy: Policy) -> str:
+    """An only voter takes no claim to serve at another address: so it is its start that waits, if the store answers."""
+    patience = watch_for_originals(view, memory, policy) if view.alone and view.registry is not None else 0.0
+    return (_sign_of_life(view, memory, policy) or _watching(view, memory, patience, COPIES)) if patience else ""
+
+
+def _watching(view: View, memory: Memory, patience: float, doubt: str) -> str:
+    """Only that part of an outage counts in which the registry could be asked."""
+    left = patience - min(leaderless(view, memory), memory.stillness(view.o.now))
     return f"watching the registry for a sign of life, {left:.0f} s more: {doubt}" if left > 0 else ""
 
 

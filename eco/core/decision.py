@@ -152,6 +152,10 @@ class Memory(Struct, frozen=True):
     let_go: frozenset[str] = frozenset()
     """As the leader's agent: who had its turn, and has not been seen to run since it stopped."""
 
+    def stillness(self, now: float) -> float:
+        """For how many seconds the `alive` counter was watched standing still."""
+        return now - self.alive[1] if self.alive is not None else 0.0
+
     def silence(self, member: Id, now: float) -> float:
         """For how many seconds this member has been silent; 0 when it is not, or was not watched."""
         return now - self.silent.get(member, now)

@@ -32,8 +32,8 @@ class Policy(Struct, frozen=True):
     """How long the `alive` counter must have been watched standing still before a number is claimed that no disk proves
     to be free, and before a person's word that a voter is lost counts. The agents of a cluster that serves beat in
     time, also behind a partition, as long as one of them reaches the store."""
-    beat_watch: float = 25.0
-    """How long a leader's agent that is well, and looks as often as by default, takes at most from beat to beat."""
+    beat_watch: float = 35.0
+    """Longer than a leader's agent that is well takes from beat to beat."""
     born_unasked: bool = True
     """Empty nodes beside an empty store begin a cluster; else a person has to ask for that."""
     recovery_waits: bool = True

@@ -253,12 +253,14 @@ def _leave(view: View, memory: Memory, policy: Policy) -> Step:
 
 def _indispensable(view: View) -> bool:
     """Whether nodes that stay would have no quorum without me, and no supervisor waits for my end. Where no etcd tells
-    who votes, and none serves, the records do."""
+    who votes, and none serves, the records do. A generation that has had no voter but me awaits all who are desired."""
     recorded = () if view.quorum_seen else (v.name for voters in view.voter_sets for v in voters)
     voters = set(_voting_names(view) or recorded)
-    staying = {*voters, *view.reports} - {view.o.me} - {name for name, r in view.reports.items() if r.leaving}
+    leavers = {view.o.me, *(name for name, r in view.reports.items() if r.leaving)}
+    coming = len(view.recorded) <= 1 and (view.group is None or view.group.desired > len(leavers))
+    staying = coming or not {*voters, *view.reports} <= leavers
     needed = view.o.me in voters and not affordable(view, view.o.me)
-    return view.o.intent.stopping_since is None and bool(staying) and needed
+    return view.o.intent.stopping_since is None and staying and needed
 
 
 def _left(view: View, memory: Memory, policy: Policy, process: Stopped, *, final: bool) -> Step:

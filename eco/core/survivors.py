@@ -112,14 +112,15 @@ def _at_home(view: View, voter: Voter) -> bool:
 
 
 def watch_for_originals(view: View, memory: Memory, policy: Policy) -> float:
-    """Seconds without a quorum before a claim, where a majority has changed address, as copies of machines that still
+    """Seconds for which nobody may have beaten, where a majority has changed address, as copies of machines that still
     serve would have. Who has the volumes on record, and all that the store knows to have been committed, awaits no more
     than a leader's next beat."""
-    if not any(len(_moved(view, voters)) >= majority(len(voters)) for voters in view.voter_sets):
+    sets = view.voter_sets
+    if not any(len(_moved(view, voters)) >= majority(len(voters)) for voters in sets):
         return 0.0
-    frozen = (v for voters in view.voter_sets for v in voters if view.frozen(v))
-    alike = complete(view, memory) and all(map(view.is_on_its_volume, frozen))
-    return min(policy.leaderless + policy.beat_watch, policy.alive_watch) if alike else policy.alive_watch
+    whole = complete(view, memory) or (view.alone and not view.reverted)
+    alike = whole and all(sum(map(view.is_on_its_volume, voters)) >= majority(len(voters)) for voters in sets)
+    return min(policy.beat_watch, policy.alive_watch) if alike else policy.alive_watch
 
 
 def strangers(view: View) -> list[str]:

@@ -473,6 +473,11 @@ class View:
         base = confirmed[-1] if confirmed else (self.charter.founders if self.charter else ())
         return tuple(voters for voters in (base, *(r.voters for r in self.pending)) if voters)
 
+    @property
+    def alone(self) -> bool:
+        """No voter set that may be in force has another member than mine."""
+        return {voter.member_id for voters in self.voter_sets for voter in voters} == {self.my_id}
+
     @cached_property
     def logged(self) -> tuple[Voter, ...]:
         """The voters as etcd last applied them on my disk: all that there is without the registry, and rosters."""

@@ -441,6 +441,15 @@ def test_the_word_of_a_provider_counts_after_the_registry_was_watched_unless_a_d
     assert refusal(found, last, UNWATCHED) == ""
 
 
+def test_voters_at_other_addresses_found_only_once_the_registry_was_watched() -> None:
+    before = tuple(replace(voter(name), peer_urls=(f"http://{name}.before:2380",)) for name in "abc")
+    o = scene(ready(), {"b": nothing("b"), "c": nothing("c")}, charters=(founding(founders=before),))
+
+    for memory in (UNWATCHED, replace(WATCHED, alive=(1, NOW - 100))):
+        assert refusal(found, o, memory).startswith("I4: deleted pods or the originals of copies may run on")
+    assert refusal(found, o) == ""
+
+
 def test_a_pod_that_was_deleted_may_run_on_although_the_last_one_is_frozen() -> None:
     pods = tuple(replace(voter(name), medium=Medium.EPHEMERAL) for name in "abc")
     o = scene(ready(), {"b": nothing("b"), "c": nothing("c")}, charters=(founding(founders=pods),))

@@ -259,6 +259,13 @@ def test_a_wrong_step_is_refused_by_its_rule(rule: str, world: World, step: Step
     assert vetted(step, observation(world)).startswith(rule)
 
 
+def test_a_birth_that_is_left_to_a_person_is_refused_without_an_order() -> None:
+    manual = replace(POLICY, born_unasked=False)
+
+    assert vet(found, View(observation(unborn)), PATIENT, manual).startswith("I4: nobody has asked")
+    assert tick(PATIENT, observation(unborn), manual).because.startswith("nodes and store are empty")
+
+
 def test_a_step_that_is_refused_is_not_taken_but_said() -> None:
     """My configured address is another voter's: the chooser knows nodes by what the provider says."""
     decision = tick(Memory(), replace(observation(joining), peer_url=url("b")), POLICY)

@@ -94,7 +94,7 @@ def test_a_machine_from_when_it_was_alone_does_not_lead_by_itself(new_fleet: Cal
 
 @pytest.mark.parametrize("listed", ["the originals", "copies"])
 def test_a_copy_of_a_machine_does_not_run_beside_it(new_fleet: Callable[..., Fleet], listed: str) -> None:
-    """Its data leads to the originals, whatever its list does. etcd would count the answers of both for one member's."""
+    """Its data leads to the originals, if its list does not. etcd would count the answers of both for one member's."""
     fleet = new_fleet(extra=QUICK)
     fleet.start()
     fleet.healthy(BEGINS)

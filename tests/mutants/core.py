@@ -285,7 +285,7 @@ REFUSALS = (
     mutant(
         "a provider's word is enough to claim at once",
         PROOF,
-        "if alone and waited < policy.alive_watch:",
+        "if alone and watched < policy.alive_watch:",
         "if False:",
         f"{PROOFS}the_word_of_a_provider_counts_after_the_registry_was_watched_unless_a_disk_speaks",
     ),

@@ -20,6 +20,7 @@ from tests.sim.stories import (
     holds,
     isolate,
     leader,
+    order,
     serving,
     told,
     wipe,
@@ -81,6 +82,28 @@ def test_a_learner_that_reboots_is_awaited_where_the_logs_prove_nothing(listed: 
         assert acknowledged <= stage.clusters[stage.judge.charters[2].cluster_id].committed.writes()
 
     told("abc", story)
+
+
+def test_an_order_ends_the_wait_for_a_learner_that_was_being_taken_away() -> None:
+    async def story(stage: Stage) -> None:
+        stage.provider.desired = 4
+        learner = stage.add("d")
+        learner.start_agent()
+        await stage.until(lambda _: learner.process is not None, WELL, "joined", every=INSTANT)
+        stage.store.down = "503"  # so it stays a learner
+        await stage.for_seconds(20)
+        learner.presence = Presence.LEAVING
+        learner.lose_power()
+        destroy(stage, "bc")
+        stage.store.recover()
+        await stage.for_seconds(400)
+        assert not founded(2)(stage)
+
+        await order(stage, 2)
+
+        await stage.until(founded(2), WELL, "recovered")
+
+    told("abc", story, loses=True)
 
 
 def test_a_node_that_was_about_to_join_is_not_awaited_for_what_it_held_before_it_was_wiped() -> None:

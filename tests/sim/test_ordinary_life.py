@@ -7,7 +7,6 @@ from functools import partial
 from typing import TYPE_CHECKING
 
 import pytest
-from msgspec.structs import replace
 
 from eco.core.model import Presence
 from eco.sim.stage import Stage, healthy
@@ -24,7 +23,6 @@ from tests.sim.stories import (
     leader,
     played,
     serving,
-    sign_of_life,
     told,
     wipe,
 )
@@ -363,56 +361,54 @@ def test_members_that_have_moved_and_confirm_no_read_in_time_recover_without_los
     assert generations(told("ab", story)) == [1, 2]
 
 
-@pytest.mark.parametrize(("empty", "copied"), [("abc", ""), ("ab", ""), ("", "abc")])
-def test_nodes_at_other_addresses_first_watch_whether_the_old_ones_still_serve(empty: str, copied: str) -> None:
-    """They may be copies: empty ones with the identities of their image's disks, or others with the data."""
-
+def test_a_leaver_that_has_founded_stays_until_replacements_have_booted() -> None:
     async def story(stage: Stage) -> None:
-        await stage.until(lambda _: bool(stage.snapshots), WELL, "backed up")
-        for machine in stage.machines.values():
-            machine.move(f"{machine.name}.moved")
-            if machine.name in empty:
-                wipe(machine)
-            if machine.name in copied:
-                machine.volume.id += ",machine=another"
+        (leaver, off), first = followers(stage), leader(stage)
+        off.lose_power()
+        await stage.for_seconds(15)
+        assert leaver.agent is not None
+        leaver.agent.call(leaver.agent.loop.ask_to_leave)
+        await stage.for_seconds(LONG)
 
-        await stage.for_seconds(stage.policy.alive_watch - 10)
+        destroy(stage, [off.name, first.name])
+        await stage.until(founded(2), WELL, "founded")
+        await stage.for_seconds(90)
+        for name in "de":
+            stage.add(name).start_agent()
 
-        assert not founded(2)(stage)
-        await stage.until(founded(2), WELL, "restored")
+        await stage.until(healthy("de"), WELL, "handed over")
 
     told("abc", story, loses=True)
 
 
-def test_a_leader_beats_within_the_time_that_copies_watch_for_it() -> None:
+@pytest.mark.parametrize("after", [20, 25, 30])
+def test_snapshots_do_not_wait_for_a_quiet_look_when_their_owner_has_died(after: float) -> None:
+    async def story(stage: Stage) -> None:
+        await stage.for_seconds(after)
+        owner = stage.machines[stage.snapshots[max(stage.snapshots)].by]
+
+        owner.lose_power()
+
+        await stage.until(lambda _: stage.snapshots[max(stage.snapshots)].by != owner.name, 10, "taken over")
+
+    told("abc", story, snapshots_every=2.0)
+
+
+def test_a_snapshot_follows_a_voter_that_has_come_and_gone() -> None:
     async def story(stage: Stage) -> None:
         await stage.until(lambda _: bool(stage.snapshots), WELL, "backed up")
-        for _ in range(10):
-            before = sign_of_life(stage)["counter"]
-            await stage.for_seconds(stage.policy.beat_watch)
-            assert sign_of_life(stage)["counter"] > before
+        await stage.for_seconds(2)
+        before = set(stage.snapshots)
+        stage.provider.desired = 2
+        stage.add("b").start_agent()
+        await stage.until(healthy("ab"), WELL, "two")
+        stage.machines["b"].presence, stage.provider.desired = Presence.LEAVING, 1
+        await stage.until(healthy("a"), WELL, "one")
+        assert set(stage.snapshots) == before
 
-    told("abc", story)
+        await stage.until(lambda _: set(stage.snapshots) != before, 90, "another snapshot")
 
-
-def test_whole_copies_of_an_idle_cluster_found_nothing_while_it_beats() -> None:
-    """Nothing but their addresses tells them from the machines themselves."""
-
-    async def story(stage: Stage) -> None:
-        await stage.until(lambda _: bool(stage.snapshots), WELL, "backed up")
-        for machine in stage.machines.values():
-            machine.move(f"{machine.name}.moved")
-        for _ in range(10):
-            await stage.for_seconds(stage.policy.beat_watch)
-            agent = stage.machines["a"].agent
-            assert agent is not None
-            last = (await agent.world.registry.look()).alive
-            await agent.world.registry.beat(replace(last, counter=last.counter + 1))
-
-        assert not founded(2)(stage)
-        await stage.until(founded(2), WELL, "founded once they are silent")
-
-    told("abc", story)
+    told("a", story)
 
 
 def test_who_is_asked_to_leave_stays_while_the_others_need_it() -> None:
@@ -448,6 +444,24 @@ def test_who_stays_for_the_others_takes_part_in_their_recovery() -> None:
 
         await stage.until(founded(2), WELL, "it founds")
         await stage.until(healthy(first.name + off.name), WELL, "it has handed over, and left")
+
+    told("abc", story)
+
+
+def test_a_leaver_that_is_paused_starts_no_etcd() -> None:
+    async def story(stage: Stage) -> None:
+        leaver, off = followers(stage)
+        off.lose_power()
+        await stage.for_seconds(15)
+        assert leaver.agent is not None
+        leaver.supervised = False
+        leaver.agent.call(leaver.agent.loop.ask_to_leave)
+        leaver.set_paused(paused=True)
+
+        leaver.kill_etcd()
+        await stage.for_seconds(LONG)
+
+        assert leaver.process is None
 
     told("abc", story)
 
