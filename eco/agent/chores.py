@@ -11,6 +11,7 @@ import itertools
 import logging
 from contextlib import suppress
 from dataclasses import dataclass, field
+from math import inf
 from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
@@ -179,6 +180,8 @@ class Records:
     """The `alive` counter, and when it was first seen."""
     _wrote: int | None = field(default=None, repr=False)
     """What I have last made of it as the leader's agent, while I am that."""
+    _contested_at: float = field(default=-inf, repr=False)
+    """When somebody else had last counted between two beats of mine; it may beat less often than I do."""
     _told: str = field(default="", repr=False)
     _owes_greeting: bool = field(default=False, repr=False)
     _writing: asyncio.Task[None] | None = field(default=None, repr=False)
@@ -256,7 +259,9 @@ class Records:
             if before.generation == number:  # how far it had come is known until its disks' setback is registered
                 index, revision = max(index, before.index), max(revision, before.revision)
             lately = self._beat_at is not None and o.now - self._beat_at < SILENT
-            self.world.care.note(contested=lately and self._wrote is not None and before.counter > self._wrote)
+            if lately and self._wrote is not None and before.counter > self._wrote:
+                self._contested_at = o.now
+            self.world.care.note(contested=self._wrote is not None and o.now - self._contested_at < SILENT)
             beat = Beat(
                 before.counter + 1,
                 generation=number,

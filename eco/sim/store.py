@@ -27,7 +27,7 @@ class Objects:
     `cut` cannot reach it, `denied` may not use it; `down` says what is wrong with all of it. Of `shaky` creates, a
     third never happens, a third happens late, and of a third the answer is lost, and other questions get none as often;
     of `mute` creates the answer is always lost. Keys in `corrupt` read as nonsense. In one that is `full`
-    nothing is created.
+    nothing is created or replaced.
     """
 
     rng: random.Random
@@ -131,6 +131,8 @@ class StageStore:
     async def replace(self, key: str, data: bytes) -> None:
         """As `Store.replace`."""
         await self._answer()
+        if self._objects.full:
+            raise Unavailable("no space left on device")
         self._objects.objects[key] = data
 
     async def upload(self, parts: AsyncIterator[bytes], key: Callable[[], str]) -> bool:

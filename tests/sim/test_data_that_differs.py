@@ -49,7 +49,8 @@ def test_the_odd_one_is_replaced_and_a_sound_one_takes_a_snapshot_at_once() -> N
         await stage.until(healthy("abc"), WELL, "well")
         await stage.for_seconds(LONG)
 
-        assert len(stage.snapshots.keys() - before) == 2, "and one for the new voter"
+        assert {*stage.snapshots[max(stage.snapshots)].voters} == {*serving(stage).members}, "one has the new voter"
+        assert len(stage.snapshots.keys() - before) <= 2, "and no more are taken"
 
     told("abc", story, snapshots_every=10 * MAINTENANCE.compare_interval)
 

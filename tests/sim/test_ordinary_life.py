@@ -457,6 +457,7 @@ def test_a_leaver_that_is_paused_starts_no_etcd() -> None:
         leaver.supervised = False
         leaver.agent.call(leaver.agent.loop.ask_to_leave)
         leaver.set_paused(paused=True)
+        await stage.until(lambda _: f"{leaver.name}: LEAVING" in stage.scene(), WELL, "it has heard")
 
         leaver.kill_etcd()
         await stage.for_seconds(LONG)

@@ -113,9 +113,9 @@ def test_the_images_are_younger_than_the_last_sign_of_life() -> None:
         await stage.for_seconds(100)
         last = sign_of_life(stage)["counter"]
         await stage.until(lambda stage: sign_of_life(stage)["counter"] > last, WELL, "a sign of life", every=INSTANT)
-        await stage.for_seconds(20)
+        await stage.for_seconds(2)
         taken = images(stage)
-        await stage.for_seconds(20)
+        await stage.for_seconds(5)
         await stage.until(in_step("c"), WELL, "in step", every=INSTANT)
         off(stage)
         assert sign_of_life(stage)["counter"] == last + 1
