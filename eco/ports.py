@@ -247,6 +247,9 @@ class Archive(Protocol):
         raises, there is no snapshot, and at most an orphan.
         """
 
+    async def holds(self, snapshot: Snapshot) -> bool:
+        """Whether what lies under the name of a snapshot of ours is its very data; all of it is read for that."""
+
     async def delete(self, snapshot: Snapshot) -> None:
         """Delete a snapshot of ours; one that is not there is fine. Only retention uses it."""
 

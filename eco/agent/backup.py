@@ -16,8 +16,9 @@ from __future__ import annotations
 import asyncio
 import hashlib
 import logging
-from contextlib import asynccontextmanager
+from contextlib import asynccontextmanager, suppress
 from dataclasses import dataclass, field
+from math import inf
 from typing import TYPE_CHECKING
 from zlib import crc32
 
@@ -78,6 +79,8 @@ RESTED, TURNS = 3600.0, 10
 LEAST, PACE = 600.0, 512 << 10
 """Seconds that any snapshot may take, and bytes a second below which one is given up: etcd keeps the pages of a
 snapshot that is being read from being used again, so that its file grows."""
+READ_BACK = 24 * 3600.0
+"""Seconds after which the owner reads a snapshot back that still holds everything."""
 LOOK = 60.0
 """Seconds that a listing of the store may take."""
 TOLD = 1.0
@@ -119,7 +122,8 @@ class Backups:
     def __post_init__(self) -> None:
         self._after = rhythm(self.schedule, self.world.cluster)
         self._listed: ArchiveView | None = None
-        self._listed_at = 0.0
+        self._listed_at, self._whole_at = 0.0, -inf
+        self._stocked, self._emptied = False, False
         self._checked: tuple[str, float] | None = None
         self._begun: tuple[int, float] | None = None
         self._watched = min(WATCHED, self.schedule.interval / 4) if self.schedule.interval else WATCHED
@@ -146,6 +150,8 @@ class Backups:
         self._wanted, self._standing = wanted, standing
         view = self._last = view_of(o)
         if view.registry is not None:
+            self._emptied |= self._stocked and not view.registry.snapshots
+            self._stocked = view.registry.snapshots
             self._abroad = view.abroad or view.rival != ""
         if view.serving and (self._begun is None or self._begun[0] != view.generation):
             self._begun = (view.generation, self._now())
@@ -210,7 +216,7 @@ class Backups:
 
     async def _due(self, view: View, *, asked: bool) -> SnapshotOutcome:
         mine = self._owns(view)
-        if not asked and self._listed is not None:
+        if not asked and self._listed is not None and not self._emptied:
             if isinstance(self._decided(view, _status(view)), Wait):
                 return SnapshotOutcome("the next one is not due yet")
             if not mine and self.world.now() - self._listed_at < self._watched:
@@ -221,7 +227,11 @@ class Backups:
         self.passed = newest if newest and has_passed(newest, status) else None
         enough = asked and newest is not None and covers(newest, status) and not self._is_suspect(newest)
         if newest is not None and (isinstance(decided, Unchanged) or enough):
-            return self._unchanged(newest)
+            due = asked or (mine and self.world.now() - self._whole_at >= READ_BACK)
+            if not due or await self._is_whole(newest):
+                self._whole_at = self.world.now() if due else self._whole_at
+                return self._unchanged(newest)
+            decided = Take(f"the newest, {newest.key}, cannot be read back as it was written")
         if asked or (mine and isinstance(decided, Take)):
             because = decided.because if isinstance(decided, Take) else "somebody asked for it"
             return await self._save(view, status, because)
@@ -263,6 +273,13 @@ class Backups:
         """Whether it may be of wrong data, which nobody had noticed by then."""
         return self._doubted_at is not None and (instant(snapshot.taken_at) or 0.0) < self._doubted_at
 
+    async def _is_whole(self, snapshot: Snapshot) -> bool:
+        """Whether the store still has it as it was written: in a quiet cluster no newer one would ever come."""
+        with suppress(TimeoutError, Unavailable, Refused, Corrupt):
+            async with asyncio.timeout(max(self.least, snapshot.stored_size / PACE)):
+                return await self.world.archive.holds(snapshot)
+        return False
+
     def _unchanged(self, newest: Snapshot) -> SnapshotOutcome:
         if self._checked is None or self._checked[0] != newest.key:
             log.info("Nothing has changed since the snapshot %s.", newest.key, extra={"event": "snapshot.unchanged"})
@@ -293,6 +310,7 @@ class Backups:
         said = _told(snapshot, seconds())
         log.info("A snapshot is taken: %s.", said, extra={"event": "snapshot.done", "key": snapshot.key})
         self._taken, self._duration, self._doubted_at = self._taken + 1, seconds(), None
+        self._whole_at = self.world.now()
         self._recovered()
         await self._tidy()
         return SnapshotOutcome(said, snapshot=snapshot, seconds=round(seconds(), 3))
@@ -407,7 +425,7 @@ class Backups:
         newest, (left, size) = self._newest(view), await _at_rest(database)
         if not left.consistent_index:  # as one of a newer generation it would outrank all that there is
             return "etcd has applied nothing: the leader's database had not come yet"
-        if newest is not None and reaches(newest, left.term, left.consistent_index):
+        if newest is not None and reaches(newest, left.term, left.consistent_index) and await self._is_whole(newest):
             return f"nothing has changed since {newest.key}"
         log.info("Taking the final snapshot.", extra={"event": "snapshot.begins"})
         async with self._under_way() as seconds:
@@ -503,7 +521,7 @@ class Backups:
         except TimeoutError:
             raise Unavailable(f"the store did not list its snapshots within {LOOK:.0f} s") from None
         self._listed = own(listed, self._last.registry) if self._last is not None else listed
-        self._listed_at = self.world.now()
+        self._listed_at, self._emptied = self.world.now(), False
 
     def _newest(self, view: View) -> Snapshot | None:
         return newest_of(self._listed.snapshots, view.generation) if self._listed is not None else None

@@ -303,7 +303,7 @@ def loss(view: View, side: Side, restored: Restored, source: DataSet | Snapshot)
     archive = archive_of(view) if isinstance(source, Snapshot) else None
     says = f"writes after revision {restored.revision} (raft index {restored.index}) may be lost"
     if seconds is not None:
-        says += f": up to {seconds:.0f} s of them"
+        says += f": up to {seconds:.0f} s of them, or more if it served on without the store"
     if unsure := _unsure(view, restored, source):
         says += f"; so may up to {unsure} of the writes before it, if another leader had replaced the end of this log"
     says += f"; {restored.dropped}" if restored.dropped else ""

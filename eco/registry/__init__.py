@@ -159,6 +159,8 @@ class Registry:
     async def _look_at(self, keys: frozenset[str]) -> RegistryView:
         """What these keys hold, but for the beat."""
         self._known = {where: record for where, record in self._known.items() if where in keys}
+        if (before := self._known.get(_OWNER)) is not None and await self._read(Owner, _OWNER) != before:
+            self._known = {}  # another store was mounted here, whose records have the same names
         owner = await self._get(Owner, _OWNER) if _OWNER in keys else None
         if owner:
             self._check_cluster(owner)

@@ -199,13 +199,13 @@ class Archive:
             return self._at(snapshot.key)
 
         async with aclosing(stream), aclosing(writing.parts(stream)) as parts:
-            if not await _settled(self._store.upload(parts, key), lambda: self._holds(snapshot)):
+            if not await _settled(self._store.upload(parts, key), lambda: self.holds(snapshot)):
                 raise Unavailable(f"{snapshot.key} was taken at the very same time; the next one has another name")
         await self._describe(snapshot)
         return snapshot
 
-    async def _holds(self, snapshot: Snapshot) -> bool:
-        """Whether what has its name is its very data. What has not passed to its end has no name."""
+    async def holds(self, snapshot: Snapshot) -> bool:
+        """As `eco.ports.Archive.holds`. What has not passed to its end has no name."""
         if not snapshot.key:
             return False
         digest = hashlib.sha256()

@@ -20,7 +20,7 @@ from eco.core.model import Running
 from eco.core.sight import Known
 from eco.core.steps import Step
 from eco.core.view import view_of
-from eco.status.page import newest, unknown
+from eco.status.page import lost, newest, unknown
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Mapping
@@ -179,11 +179,11 @@ class Metrics:
             yield _gauge("eco_generation", "Number of the cluster's life that my data is of.", {(): generation})
             yield _gauge("eco_pledged", "1 while my data is pledged for a claim.", {(): float(pledged)})
         if (charter := newest(o)) is not None:
-            loss = charter.loss
+            loss = lost(o)
             if (founded := instant(charter.at)) is not None:
                 told = "When the newest generation was founded, since 1970."
                 yield _gauge("eco_generation_founded_timestamp_seconds", told, {(): founded})
-            yield _gauge("eco_lost", "1 if the newest founding may have lost writes.", {(): float(loss is not None)})
+            yield _gauge("eco_lost", "1 if a recent founding may have lost writes.", {(): float(loss is not None)})
             if loss is not None and loss.until:
                 entries = max(0, loss.until - loss.index)
                 yield _gauge("eco_lost_entries", "Raft entries that it may have lost.", {(): entries})

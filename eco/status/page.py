@@ -8,6 +8,7 @@ wants to see beside them. docs/status.md explains every key.
 from __future__ import annotations
 
 import json
+from math import inf
 from typing import TYPE_CHECKING, Any
 
 from msgspec import Struct, field
@@ -15,6 +16,7 @@ from msgspec.structs import replace
 
 from eco.core.agreement import disputed
 from eco.core.decision import Situation
+from eco.core.instants import instant
 from eco.core.model import (
     NOT_ASKED,
     Data,
@@ -46,6 +48,8 @@ if TYPE_CHECKING:
     from eco.status.backup import Backup
     from eco.status.certificates import Certificate
 
+LATELY = 3600.0
+"""Seconds before the newest founding within which the loss of another is still shown."""
 SERVED_LATELY = 5.0
 """Seconds for which a linearizable read through this node speaks for it."""
 
@@ -204,7 +208,7 @@ def compose(  # noqa: PLR0913 -- what the two values do not say, each by its nam
         pledge=o.disk.value.stamp.pledge.number if isinstance(o.disk, Known) and o.disk.value.stamp.pledge else 0,
         work=o.work if o.work.number else None,
         founding=_founding(charter) if charter else None,
-        lost=charter.loss if charter else None,
+        lost=lost(o),
         backup=backup,
         refused=d.refused,
         alarms=(*d.alarms, *alarms),
@@ -360,6 +364,18 @@ def newest(o: Observation) -> Charter | None:
     """The charter of the newest generation, None when none is known."""
     charters = o.registry.value.charters if isinstance(o.registry, Known) else ()
     return next((charter for charter in reversed(charters) if charter.verdict is Verdict.FOUNDS), None)
+
+
+def lost(o: Observation) -> Loss | None:
+    """What the newest founding may have lost; else one of the hour before it, which nobody may have noticed yet."""
+    last = newest(o)
+    if last is None or last.loss is not None or not isinstance(o.registry, Known):
+        return last.loss if last is not None else None
+    since = (instant(last.at) or inf) - LATELY
+    for charter in reversed(o.registry.value.charters):
+        if charter.loss is not None and (instant(charter.at) or -inf) >= since:
+            return replace(charter.loss, says=f"by generation {charter.number}, shortly before: {charter.loss.says}")
+    return None
 
 
 def _founding(charter: Charter) -> Founding:

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING
 import pytest
 from msgspec.structs import replace
 
-from eco.agent.backup import RESTED, STEADY, TIRED, Backups, has_passed, policies, restored_from, rhythm
+from eco.agent.backup import READ_BACK, RESTED, STEADY, TIRED, Backups, has_passed, policies, restored_from, rhythm
 from eco.agent.receipts import Receipts
 from eco.config import keyfile
 from eco.config.model import SnapshotConfig
@@ -251,6 +251,48 @@ async def test_nothing_new_is_noted_as_such(stage: Stage) -> None:
     assert shown.checked is not None
     assert shown.age > HOUR > shown.checked
     assert stage.backups.alarms() == ()
+
+
+async def rot(stage: Stage) -> None:
+    """The data of the newest snapshot is not what it was."""
+    stage.store.objects[f"k/{(await stage.archive.look()).snapshots[-1].key}"] = b"rotten"
+
+
+async def test_a_snapshot_that_rots_in_a_quiet_cluster_is_replaced_within_a_day(stage: Stage) -> None:
+    await stage.turn()
+    stage.time.passed += 2 * HOUR
+    await stage.turn()
+    await rot(stage)
+
+    stage.time.passed += 2 * HOUR
+    await stage.turn()
+    assert await stage.taken() == [41], "it is not read back every time"
+
+    stage.time.passed += READ_BACK
+    await stage.turn()
+    assert await stage.taken() == [41, 41]
+
+
+async def test_who_asks_for_one_is_not_referred_to_one_that_is_rotten(stage: Stage) -> None:
+    await stage.turn()
+    await rot(stage)
+
+    async with stage.running():
+        await ask(stage)
+
+    assert await stage.taken() == [41, 41]
+
+
+async def test_a_store_that_has_lost_its_snapshots_gets_one_at_once(stage: Stage) -> None:
+    await stage.turn()
+    stage.registry = replace(stage.registry, snapshots=True)
+    await stage.turn()
+    stage.store.objects.clear()
+
+    stage.registry = replace(stage.registry, snapshots=False)
+    await stage.turn()
+
+    assert await stage.taken() == [41]
 
 
 async def test_a_node_that_stops_or_serves_nothing_begins_none(stage: Stage) -> None:
@@ -748,6 +790,15 @@ async def test_a_final_one_that_holds_nothing_new_is_left_out(stage: Stage) -> N
 
     assert (await stage.backups.final(stage.look(), left(stage, 41, 41))).startswith("nothing has changed since")
     assert await stage.taken() == [41]
+
+
+async def test_a_final_one_is_not_left_out_for_one_that_is_rotten(stage: Stage) -> None:
+    await stage.turn()
+    await rot(stage)
+
+    await stage.backups.final(stage.look(), left(stage, 41, 41))
+
+    assert await stage.taken() == [41, 41]
 
 
 async def test_a_learner_that_has_got_no_database_yet_leaves_no_final_one(stage: Stage) -> None:

@@ -1128,4 +1128,25 @@ FOUND = (
         "if False:  #",
         "tests/sim/test_ordinary_life.py::test_snapshots_do_not_wait_for_a_quiet_look_when_their_owner_has_died",
     ),
+    mutant(
+        "found: a rotten snapshot stands for a quiet cluster",
+        "eco/agent/backup.py",
+        "return await self.world.archive.holds(snapshot)",
+        "return True",
+        "tests/agent/test_agent_backup.py::test_a_final_one_is_not_left_out_for_one_that_is_rotten",
+    ),
+    mutant(
+        "found: a store that was emptied goes without a snapshot",
+        "eco/agent/backup.py",
+        " and not self._emptied:",
+        ":",
+        "tests/agent/test_agent_backup.py::test_a_store_that_has_lost_its_snapshots_gets_one_at_once",
+    ),
+    mutant(
+        "found: another store is taken for the one that was read",
+        "eco/registry/__init__.py",
+        "await self._read(Owner, _OWNER) != before",
+        "False",
+        "tests/registry/test_registry_records.py::test_another_store_in_the_same_place_is_not_taken_for_the_one_that_was_read",
+    ),
 )

@@ -54,6 +54,18 @@ async def test_the_rosters_are_those_of_the_newest_founded_generation() -> None:
     assert view.rosters == (new,)
 
 
+async def test_another_store_in_the_same_place_is_not_taken_for_the_one_that_was_read() -> None:
+    store = holding(OWNER, FOUNDED)
+    mine = registry(store)
+    await mine.look()
+    theirs = replace(FOUNDED, cluster_id="0be1")
+
+    store.objects = holding(replace(OWNER, registry_id="another"), theirs, ROSTER).objects
+
+    view = await mine.look()
+    assert (view.registry_id, view.charters) == ("another", (theirs,))
+
+
 async def test_a_roster_is_confirmed_by_a_second_object() -> None:
     store = holding(OWNER, FOUNDED)
     mine = registry(store)

@@ -7,6 +7,7 @@ import subprocess
 import sys
 from pathlib import Path
 
+import pytest
 from msgspec.structs import replace
 from prometheus_client.parser import text_string_to_metric_families
 
@@ -77,6 +78,15 @@ def test_a_count_that_is_not_known_has_no_sample() -> None:
         "peers": 1,
         "ports": 1,
     }
+
+
+@pytest.mark.parametrize(("at", "shown"), [("2026-01-02T03:05:00+00:00", 1), ("2026-01-02T05:00:00+00:00", 0)])
+def test_a_recovery_without_loss_does_not_hide_that_of_one_shortly_before(at: str, shown: int) -> None:
+    later = replace(CHARTER, number=CHARTER.number + 1, loss=None, at=at)
+
+    metrics = measured(reseeded(registry=Known(RegistryView(charters=(CHARTER, later)))))
+
+    assert value(metrics, "eco_lost") == shown
 
 
 def test_the_lost_window_is_measured_as_far_as_anybody_can_tell() -> None:
