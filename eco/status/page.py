@@ -374,7 +374,10 @@ def lost(o: Observation) -> Loss | None:
     since = (instant(last.at) or inf) - LATELY
     for charter in reversed(o.registry.value.charters):
         if charter.loss is not None and (instant(charter.at) or -inf) >= since:
-            return replace(charter.loss, says=f"by generation {charter.number}, shortly before: {charter.loss.says}")
+            return replace(
+                charter.loss,
+                says=f"nothing now, but shortly before, by generation {charter.number}: {charter.loss.says}",
+            )
     return None
 
 
