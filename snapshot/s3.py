@@ -72,7 +72,7 @@ PAUSES = (0.05, 0.2, 0.5, 1.0)
 _PROOF = ".conditional"
 _ASIDE = ".uploads/"
 _SNAPSHOTS = "snapshots/"
-"""Below it one object is written twice; elsewhere `alive` is, every minute, and each listing would show all of them."""
+"""Below it one object is written twice; elsewhere `alive` is, all the time, and each listing would show all of them."""
 _POINTER = f"/{_SNAPSHOTS}newest.json"
 """That one: its last version counts."""
 _CHARTERS = "charters/"

@@ -16,7 +16,7 @@ from __future__ import annotations
 import asyncio
 import hashlib
 import logging
-from contextlib import asynccontextmanager, suppress
+from contextlib import asynccontextmanager
 from dataclasses import dataclass, field
 from math import inf
 from typing import TYPE_CHECKING
@@ -81,6 +81,8 @@ LEAST, PACE = 600.0, 512 << 10
 snapshot that is being read from being used again, so that its file grows."""
 READ_BACK = 24 * 3600.0
 """Seconds after which the owner reads a snapshot back that still holds everything."""
+LAST_DOUBT = 10.0
+"""Seconds that a stop spends on reading one back."""
 LOOK = 60.0
 """Seconds that a listing of the store may take."""
 TOLD = 1.0
@@ -222,15 +224,15 @@ class Backups:
             if not mine and self.world.now() - self._listed_at < self._watched:
                 return SnapshotOutcome("another node takes it")
         await self._list()
-        status = await self._up_to_date(view)
+        asked_at, status = self._now(), await self._up_to_date(view)
         newest, decided = self._newest(view), self._decided(view, status)
         self.passed = newest if newest and has_passed(newest, status) else None
         enough = asked and newest is not None and covers(newest, status) and not self._is_suspect(newest)
         if newest is not None and (isinstance(decided, Unchanged) or enough):
             due = asked or (mine and self.world.now() - self._whole_at >= READ_BACK)
-            if not due or await self._is_whole(newest):
+            if not due or not await self._has_rotted(newest, self.least):
                 self._whole_at = self.world.now() if due else self._whole_at
-                return self._unchanged(newest)
+                return self._unchanged(newest, asked_at)
             decided = Take(f"the newest, {newest.key}, cannot be read back as it was written")
         if asked or (mine and isinstance(decided, Take)):
             because = decided.because if isinstance(decided, Take) else "somebody asked for it"
@@ -273,17 +275,21 @@ class Backups:
         """Whether it may be of wrong data, which nobody had noticed by then."""
         return self._doubted_at is not None and (instant(snapshot.taken_at) or 0.0) < self._doubted_at
 
-    async def _is_whole(self, snapshot: Snapshot) -> bool:
-        """Whether the store still has it as it was written: in a quiet cluster no newer one would ever come."""
-        with suppress(TimeoutError, Unavailable, Refused, Corrupt):
-            async with asyncio.timeout(max(self.least, snapshot.stored_size / PACE)):
-                return await self.world.archive.holds(snapshot)
-        return False
+    async def _has_rotted(self, snapshot: Snapshot, patience: float) -> bool:
+        """Whether the store does not give it back as it was written: in a quiet cluster no newer one would ever come.
+        A store that is merely slow would take no other in time."""
+        try:
+            async with asyncio.timeout(patience):
+                return not await self.world.archive.holds(snapshot)
+        except TimeoutError:
+            return False
+        except (Unavailable, Refused, Corrupt):
+            return True
 
-    def _unchanged(self, newest: Snapshot) -> SnapshotOutcome:
+    def _unchanged(self, newest: Snapshot, at: float) -> SnapshotOutcome:
         if self._checked is None or self._checked[0] != newest.key:
             log.info("Nothing has changed since the snapshot %s.", newest.key, extra={"event": "snapshot.unchanged"})
-        self._checked = (newest.key, self._now())
+        self._checked = (newest.key, at)
         self._recovered()
         return SnapshotOutcome(f"nothing has changed since {newest.key}")
 
@@ -406,31 +412,41 @@ class Backups:
         return await self._final(o, member)
 
     async def _final(self, o: Observation, member: Path) -> str:
-        applied = (await _at_rest(member / DATABASE))[0].consistent_index
-        said = await self._left(o, member / DATABASE, applied)
+        """What is new goes first; only then is there time to doubt a snapshot that was there before."""
+        database, view, taken = member / DATABASE, view_of(o), self._taken
+        applied = (await _at_rest(database))[0].consistent_index
+        said = await self._left(view, database, applied)
+        if whole := await self._whole_log():
+            database, said = whole, await self._left(view, whole, applied)
+        newest = self._newest(view)
+        if newest is not None and self._taken == taken and await self._has_rotted(newest, LAST_DOUBT):
+            return await self._left(view, database, applied, anyway=True)
+        return said
+
+    async def _whole_log(self) -> Path | None:
         try:
-            whole = await self.world.restoring.whole()
+            return await self.world.restoring.whole()
         except (Corrupt, Unavailable) as fault:
             self._short += 1
             if isinstance(fault, Unavailable) and self._short < TIRED:
                 raise
             log.warning("What the log alone holds cannot be saved: %s", fault, extra={"event": "snapshot.short"})
-            return said
-        return await self._left(o, whole, applied) if whole is not None else said
+            return None
 
-    async def _left(self, o: Observation, database: Path, applied: int) -> str:
-        """Store a database. What it holds beyond the entry `applied` is not known to be committed."""
-        view = view_of(o)
+    async def _left(self, view: View, database: Path, applied: int, *, anyway: bool = False) -> str:
+        """Store a database that holds anything new, or `anyway`. What it holds beyond the entry `applied` is not known
+        to be committed."""
         await self._list()
         newest, (left, size) = self._newest(view), await _at_rest(database)
         if not left.consistent_index:  # as one of a newer generation it would outrank all that there is
             return "etcd has applied nothing: the leader's database had not come yet"
-        if newest is not None and reaches(newest, left.term, left.consistent_index) and await self._is_whole(newest):
+        if newest is not None and reaches(newest, left.term, left.consistent_index) and not anyway:
             return f"nothing has changed since {newest.key}"
         log.info("Taking the final snapshot.", extra={"event": "snapshot.begins"})
         async with self._under_way() as seconds:
             version = view.mine.mine.version if view.mine else str(self.world.binaries.version)
             snapshot = await self._store(view, streamed(database), version, size, left.consistent_index - applied)
+        self._taken += 1
         return _told(snapshot, seconds())
 
     # ------------------------------------------------------------ being asked

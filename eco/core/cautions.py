@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING
 from msgspec.structs import replace
 
 from eco.core import forgetting
+from eco.core.claims import ORIGINAL, copied
 from eco.core.decision import CHARTER, Cautions
 from eco.core.model import MEMBER, Data, DataSet, Holding, Running
 from eco.core.situation import disowned
@@ -96,6 +97,8 @@ def _outvoted(view: View, memory: Memory, policy: Policy) -> str:
         return ""
     if view.charter is None:
         return memory.cautions.outvoted
+    if copied(view, memory, policy) == ORIGINAL:
+        return ORIGINAL
     return forgetting.outvoted(view, memory, policy) if view.reverted else ""
 
 

@@ -39,6 +39,7 @@ UNLISTED = "it answers, and the provider does not list it: bring it back into th
 OTHER_DATA = "whose disk holds the data of another: put the right one back"
 NAMELESS = "whose data has lost its stamp and its log: it counts, but may not be all that this voter held"
 COPIES = "most voters have other addresses, as copies would whose originals still serve"
+ORIGINAL = "my member had another address, and still gives signs of life: this machine may be a copy of one that serves"
 RELAPSES, RELAPSE = 4, 600.0
 """So many generations within so many seconds are enough, where the founder's data is damaged again."""
 
@@ -225,12 +226,13 @@ def _too_soon(view: View, memory: Memory, policy: Policy) -> str:
 def copied(view: View, memory: Memory, policy: Policy) -> str:
     """An only voter takes no claim to serve at another address: so it is its start that waits, if the store answers."""
     patience = watch_for_originals(view, memory, policy) if view.alone and view.registry is not None else 0.0
-    return (_sign_of_life(view, memory, policy) or _watching(view, memory, patience, COPIES)) if patience else ""
+    if not patience:
+        return ""
+    return ORIGINAL if _sign_of_life(view, memory, policy) else _watching(view, memory, patience, COPIES)
 
 
 def _watching(view: View, memory: Memory, patience: float, doubt: str) -> str:
-    """Only that part of an outage counts in which the registry could be asked."""
-    left = patience - min(leaderless(view, memory), memory.stillness(view.o.now))
+    left = patience - memory.watched(view.o.now)
     return f"watching the registry for a sign of life, {left:.0f} s more: {doubt}" if left > 0 else ""
 
 

@@ -73,7 +73,7 @@ class Cautions(Struct, frozen=True):
     outdone: str = ""
     """Why the records, when they could last be read, kept my data from being started at all."""
     outvoted: str = ""
-    """Why they had me leave it to others to start first, as disks were set back; until a quorum serves."""
+    """Why they had me leave it to others to start, as disks were set back or copied; until a quorum serves."""
     committed: tuple[int, int] = (0, 0)
     """The generation of my data, and the highest index that was called committed since a quorum was seen to serve."""
 
@@ -103,6 +103,8 @@ class Memory(Struct, frozen=True):
     """Since when my running etcd has not served."""
     leaderless_since: float | None = None
     """Since when no quorum was seen to serve."""
+    unwatched: float = 0.0
+    """For how many seconds since then the registry could not be asked."""
     heard: Mapping[Id, float] = field(default_factory=dict)
     """The voters of whose data something was known since then, and when last."""
     asked: float | None = None
@@ -149,12 +151,17 @@ class Memory(Struct, frozen=True):
     """Since when peers have belonged to another registry than I."""
     slow_since: float | None = None
     """Since when my etcd has led with a slow disk."""
+    needed: float | None = None
+    """When I last stayed for the others' quorum, although I was asked to leave."""
     let_go: frozenset[str] = frozenset()
     """As the leader's agent: who had its turn, and has not been seen to run since it stopped."""
 
-    def stillness(self, now: float) -> float:
-        """For how many seconds the `alive` counter was watched standing still."""
-        return now - self.alive[1] if self.alive is not None else 0.0
+    def watched(self, now: float) -> float:
+        """For how many seconds of this outage the registry was seen, and no sign of life in it."""
+        if self.leaderless_since is None:
+            return 0.0
+        seen = now - self.leaderless_since - self.unwatched
+        return seen if self.alive_moved is None else min(seen, now - self.alive_moved)
 
     def silence(self, member: Id, now: float) -> float:
         """For how many seconds this member has been silent; 0 when it is not, or was not watched."""

@@ -55,6 +55,7 @@ def remember(view: View, memory: Memory, policy: Policy) -> Memory:
             memory.unserved_since, view.o.now, so=isinstance(view.o.process, Running) and not view.serving
         ),
         leaderless_since=_since(memory.leaderless_since, view.o.now, so=not view.quorum_seen),
+        unwatched=_unwatched(view, memory),
         heard=_heard(view, memory),
         asked=asked,
         witnessed=(memory.witnessed or view.quorum_seen) and not _passed_by(view, asked),
@@ -145,6 +146,12 @@ def _silent(view: View, memory: Memory) -> dict[Id, float]:
     silent = [m.id for m in view.voters if m.id not in view.healthy]
     silent += [m.id for m in view.learners if view.name_of(m) not in {view.o.me, *view.reports}]
     return {member: memory.silent.get(member, view.o.now) for member in silent}
+
+
+def _unwatched(view: View, memory: Memory) -> float:
+    if view.quorum_seen or memory.leaderless_since is None or memory.looked is None:
+        return 0.0
+    return memory.unwatched + (view.o.now - memory.looked if view.registry is None else 0.0)
 
 
 def _heard(view: View, memory: Memory) -> dict[Id, float]:

@@ -230,7 +230,7 @@ def _alive(view: View, memory: Memory, policy: Policy) -> str:
 
 def word(view: View, memory: Memory, policy: Policy) -> str:
     """I4: a person's word is held against the registry."""
-    unwatched = memory.stillness(view.o.now) < policy.alive_watch
+    unwatched = memory.alive is None or view.o.now - memory.alive[1] < policy.alive_watch
     if unwatched and any(view.given_up(v) for voters in view.voter_sets for v in voters):
         return "I4: a person's word alone, and somebody may still beat"
     return ""
@@ -254,7 +254,7 @@ def _in_force(view: View, memory: Memory, policy: Policy) -> str:
         return "I4: an etcd may run where the data is said to be lost"
     if any(view.belied(v) for v in everyone):
         return "I4: an etcd answers where a person says that the data is lost"
-    watched = min(waited, memory.stillness(view.o.now))
+    watched = memory.watched(view.o.now)
     if watched < (policy.alive_watch if passing(view) else watch_for_originals(view, memory, policy)):
         return "I4: deleted pods or the originals of copies may run on: the registry was not watched for long enough"
     word = {Evidence.GONE, Evidence.GIVEN_UP}

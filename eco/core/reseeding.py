@@ -58,7 +58,7 @@ if TYPE_CHECKING:
     from eco.core.model import Charter, Report
     from eco.core.policy import Policy
 
-BEAT = 60.0
+UNHEARD = 60.0
 """Seconds between two signs of life in the registry, at most: how much later than the last of them the end may be."""
 
 
@@ -329,7 +329,7 @@ def _beaten(view: View, restored: Restored) -> int:
 def age(view: View, source: Snapshot) -> float | None:
     """Seconds between the snapshot and the last moment at which its cluster may have served."""
     seen, taken = instant(view.registry.alive.at if view.registry else ""), instant(source.taken_at)
-    return None if seen is None or taken is None else max(0.0, seen - taken) + BEAT
+    return None if seen is None or taken is None else max(0.0, seen - taken) + UNHEARD
 
 
 def chartered(view: View) -> Step | None:

@@ -29,9 +29,6 @@ def birth(view: View, memory: Memory, policy: Policy) -> Step:
     obstacle = obstacle_to_birth(view, memory, policy)
     if obstacle:
         return Hold(obstacle)
-    if not (policy.born_unasked or view.may_begin_empty):
-        wrong = "if this cluster has lived, mount its disks or correct eco.snapshot and eco.cluster"
-        return Hold(f"nodes and store are empty, and eco.birth is manual: {wrong}; {ANEW}")
     founders = present(view)
     first = founders[0].name
     if first != view.o.me:
@@ -61,6 +58,7 @@ def obstacle_to_birth(view: View, memory: Memory, policy: Policy) -> str:
         or _left_behind(view)
         or _unseen_greeting(view)
         or _seen_by_peers(view)
+        or _unasked(view, policy)
     )
 
 
@@ -98,7 +96,7 @@ def listed(words: list[str]) -> str:
 
 def unwatched_word(view: View, memory: Memory, policy: Policy) -> str:
     """A person says that voters are lost, and the registry was not watched for long enough to contradict it."""
-    still = memory.stillness(view.o.now)
+    still = view.o.now - memory.alive[1] if memory.alive is not None else 0.0
     given_up = sorted({v.name for voters in view.voter_sets for v in voters if view.given_up(v)})
     if not given_up or still >= policy.alive_watch:
         return ""
@@ -149,6 +147,14 @@ def _seen_by_peers(view: View) -> str:
         return ""
     seen = (f"{name} has seen {r.stored} in the store" for name, r in sorted(view.reports.items()) if r.stored)
     return next((f"{said}, which has none now: mount it; {ANEW}" for said in seen), "")
+
+
+def _unasked(view: View, policy: Policy) -> str:
+    """An empty cluster may be left to a person (decision 51); one that begins from a snapshot is not."""
+    if policy.born_unasked or view.may_begin_empty or (view.registry is not None and view.registry.snapshots):
+        return ""
+    wrong = "if this cluster has lived, mount its disks or correct eco.snapshot and eco.cluster"
+    return f"nodes and store are empty, and eco.birth is manual: {wrong}; {ANEW}"
 
 
 def _left_behind(view: View) -> str:

@@ -236,7 +236,9 @@ def _leave(view: View, memory: Memory, policy: Policy) -> Step:
     if not isinstance(view.o.process, Running):
         return _left(view, memory, policy, view.o.process, final=final)
     waited = view.o.now - asked if asked is not None else 0.0
-    if final and waited >= policy.leave_patience and not _indispensable(view):
+    last = memory.needed if view.o.intent.stopping_since is None else None
+    lately = last is not None and view.o.now - last < policy.stop_patience  # only now can I be removed
+    if final and waited >= policy.leave_patience and not lately and not _indispensable(view):
         return Stop(f"asked to leave {waited:.0f} s ago; waiting no longer to be removed", then_exit=True)
     if view.leading:
         heir = successor(view)
@@ -249,6 +251,11 @@ def _leave(view: View, memory: Memory, policy: Policy) -> Step:
         "; without me there is no quorum until then (to stay, restart eco)" if final and _indispensable(view) else ""
     )
     return Hold(f"leaving: awaiting my removal by the leader's agent{needed}")
+
+
+def needed_at(view: View, memory: Memory) -> float | None:
+    """What to remember as `Memory.needed`."""
+    return view.o.now if view.o.intent.leaving_since is not None and _indispensable(view) else memory.needed
 
 
 def _indispensable(view: View) -> bool:

@@ -106,7 +106,8 @@ def _at_home(view: View, voter: Voter) -> bool:
     """By the voter's own word, as it alone changes its address: by their own lists, some would freeze and some not."""
     report = view.reports.get(voter.name)
     known = view.known_at if voter.name == view.o.me else report.known_at if report is not None else ()
-    instance = next((i for i in view.group.instances if i.name == voter.name), None) if view.group else None
+    places = view.group.instances if view.group else filter(None, (view.o.instance,))
+    instance = next((i for i in places if i.name == voter.name), None)
     urls = known or voter.peer_urls
     return instance is None or not urls or any(url.split("://", 1)[-1] == authority(instance) for url in urls)
 

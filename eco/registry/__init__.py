@@ -30,6 +30,7 @@ import asyncio
 import logging
 import re
 import secrets
+from contextlib import suppress
 from datetime import UTC, datetime
 from typing import TYPE_CHECKING, TypeVar
 from zlib import crc32
@@ -113,6 +114,7 @@ class Registry:
         self._drawn = drawn
         self._deadline = deadline
         self._known: dict[str, Record] = {}
+        self._recognised: frozenset[str] = frozenset()
         self._foreign: bool | None = None
         self._passed: set[str] = set()
         self._seen: tuple[frozenset[str], RegistryView] | None = None
@@ -159,8 +161,7 @@ class Registry:
     async def _look_at(self, keys: frozenset[str]) -> RegistryView:
         """What these keys hold, but for the beat."""
         self._known = {where: record for where, record in self._known.items() if where in keys}
-        if (before := self._known.get(_OWNER)) is not None and await self._read(Owner, _OWNER) != before:
-            self._known = {}  # another store was mounted here, whose records have the same names
+        await self._recognise(keys)
         owner = await self._get(Owner, _OWNER) if _OWNER in keys else None
         if owner:
             self._check_cluster(owner)
@@ -187,6 +188,15 @@ class Registry:
                 default=0,
             ),
         )
+
+    async def _recognise(self, keys: frozenset[str]) -> None:
+        """Forget all that was read if another store is mounted here: its records have the same names. It is asked once
+        for these keys, so that in a slow store the next look gets further."""
+        before = self._known.get(_OWNER)
+        with suppress(Corrupt):
+            if before is not None and keys != self._recognised and await self._read(Owner, _OWNER) != before:
+                self._known = {}
+        self._recognised = keys
 
     async def _beat(self, keys: frozenset[str]) -> Beat:
         """The beat; one that cannot be read counts by its bytes: whoever changes them serves, whatever they say."""

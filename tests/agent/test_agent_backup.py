@@ -801,6 +801,39 @@ async def test_a_final_one_is_not_left_out_for_one_that_is_rotten(stage: Stage) 
     assert await stage.taken() == [41, 41]
 
 
+def read_slowly(stage: Stage, meanwhile: Callable[[], object]) -> None:
+    """Something happens whenever a snapshot is read back."""
+
+    class Slow(MemoryStore):
+        async def download(self, key: str) -> AsyncGenerator[bytes]:
+            meanwhile()
+            async for part in super().download(key):
+                yield part
+
+    stage.store.__class__ = Slow
+
+
+async def test_what_a_log_alone_holds_does_not_wait_for_an_older_one_to_be_read_back(stage: Stage) -> None:
+    await stage.turn()
+    read_slowly(stage, lambda: pytest.fail("it was read back"))
+
+    await stage.backups.final(stage.look(), left(stage, 41, 44))
+
+    assert await stage.taken() == [41, 44]
+
+
+async def test_what_is_written_while_one_is_read_back_does_not_count_as_saved(stage: Stage) -> None:
+    await stage.turn()
+    stage.time.passed += 2 * READ_BACK
+    before = stage.time.now()
+    read_slowly(stage, lambda: setattr(stage.time, "passed", stage.time.passed + 60))
+
+    await stage.turn()
+
+    assert stage.time.now() >= before + 60
+    assert stage.backups.saved() == before
+
+
 async def test_a_learner_that_has_got_no_database_yet_leaves_no_final_one(stage: Stage) -> None:
     try:
         said = await stage.backups.final(stage.look(), left(stage, 0, 0))

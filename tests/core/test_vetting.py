@@ -9,6 +9,7 @@ from msgspec.structs import replace
 
 from eco.core.decision import Memory
 from eco.core.policy import Policy
+from eco.core.seeding import obstacle_to_birth
 from eco.core.sight import Known, Unknown
 from eco.core.steps import (
     AddSelf,
@@ -263,7 +264,7 @@ def test_a_birth_that_is_left_to_a_person_is_refused_without_an_order() -> None:
     manual = replace(POLICY, born_unasked=False)
 
     assert vet(found, View(observation(unborn)), PATIENT, manual).startswith("I4: nobody has asked")
-    assert tick(PATIENT, observation(unborn), manual).because.startswith("nodes and store are empty")
+    assert obstacle_to_birth(View(observation(unborn)), PATIENT, manual).startswith("nodes and store are empty")
 
 
 def test_a_step_that_is_refused_is_not_taken_but_said() -> None:

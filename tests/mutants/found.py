@@ -1082,8 +1082,8 @@ FOUND = (
     mutant(
         "found: time without the store counts as watched",
         "eco/core/decision.py",
-        "now - self.alive[1] if self.alive is not None else 0.0",
-        "now",
+        " - self.unwatched",
+        "",
         "tests/sim/test_copied_machines.py::test_time_without_the_store_is_no_time_that_it_was_watched",
     ),
     mutant(
@@ -1131,8 +1131,8 @@ FOUND = (
     mutant(
         "found: a rotten snapshot stands for a quiet cluster",
         "eco/agent/backup.py",
-        "return await self.world.archive.holds(snapshot)",
-        "return True",
+        "return not await self.world.archive.holds(snapshot)",
+        "return False",
         "tests/agent/test_agent_backup.py::test_a_final_one_is_not_left_out_for_one_that_is_rotten",
     ),
     mutant(
@@ -1148,5 +1148,26 @@ FOUND = (
         "await self._read(Owner, _OWNER) != before",
         "False",
         "tests/registry/test_registry_records.py::test_another_store_in_the_same_place_is_not_taken_for_the_one_that_was_read",
+    ),
+    mutant(
+        "found: the owner object is read at every look in a slow store",
+        "eco/registry/__init__.py",
+        " and keys != self._recognised",
+        "",
+        "tests/sim/test_ordinary_life.py::test_a_machine_is_replaced_through_a_store_that_takes_a_second_for_everything",
+    ),
+    mutant(
+        "found: a copy forgets its original when the store blinks",
+        "eco/core/cautions.py",
+        "copied(view, memory, policy) == ORIGINAL",
+        "False",
+        "tests/sim/test_copied_machines.py::test_the_copy_of_an_only_voter_does_not_start_when_a_source_blinks",
+    ),
+    mutant(
+        "found: a leaver ends before it could be removed",
+        "eco/core/stopping.py",
+        " and not lately and",
+        " and",
+        "tests/sim/test_ordinary_life.py::test_who_stays_for_the_others_takes_part_in_their_recovery",
     ),
 )

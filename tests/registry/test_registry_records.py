@@ -66,6 +66,16 @@ async def test_another_store_in_the_same_place_is_not_taken_for_the_one_that_was
     assert (view.registry_id, view.charters) == ("another", (theirs,))
 
 
+async def test_an_owner_object_that_rots_after_it_was_read_hides_nothing() -> None:
+    store = holding(OWNER, FOUNDED)
+    mine = registry(store)
+    await mine.look()
+
+    store.objects = holding(OWNER, FOUNDED, ROSTER).objects | {"prod/cluster.json": b"?"}
+
+    assert (await mine.look()).rosters == (ROSTER,)
+
+
 async def test_a_roster_is_confirmed_by_a_second_object() -> None:
     store = holding(OWNER, FOUNDED)
     mine = registry(store)

@@ -102,3 +102,28 @@ def test_time_without_the_store_is_no_time_that_it_was_watched(empty: str, other
         assert not founded(2)(stage)
 
     told("abc", story, loses=True)
+
+
+@pytest.mark.parametrize("what", ["store", "provider"])
+def test_the_copy_of_an_only_voter_does_not_start_when_a_source_blinks(what: str) -> None:
+    async def story(stage: Stage) -> None:
+        await moved(stage)
+        await originals_beat(stage, 4, every=15)
+        source = stage.store if what == "store" else stage.provider
+
+        source.down = "503"
+        await originals_beat(stage, 4, every=15)
+
+        assert stage.machines["a"].process is None
+
+    told("a", story)
+
+
+def test_a_store_that_fails_now_and_then_is_watched_all_the_same() -> None:
+    async def story(stage: Stage) -> None:
+        await moved(stage, empty="abc")
+        stage.store.shaky = 0.35
+
+        await stage.until(founded(2), 1200, "restored")
+
+    told("abc", story, loses=True)

@@ -361,6 +361,15 @@ def test_members_that_have_moved_and_confirm_no_read_in_time_recover_without_los
     assert generations(told("ab", story)) == [1, 2]
 
 
+def test_a_machine_is_replaced_through_a_store_that_takes_a_second_for_everything() -> None:
+    async def story(stage: Stage) -> None:
+        stage.store.delay = (0.9, 1.0)
+
+        await has_a_machine_replaced(stage)
+
+    told("abc", story)
+
+
 def test_a_leaver_that_has_founded_stays_until_replacements_have_booted() -> None:
     async def story(stage: Stage) -> None:
         (leaver, off), first = followers(stage), leader(stage)

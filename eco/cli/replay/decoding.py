@@ -182,6 +182,8 @@ _MEMORY: dict[str, Read] = {
     "alive": _plain(tuple[int, float] | None),
     "lack": _plain(Lack),
     "alive_moved": _plain(float | None),
+    "unwatched": _plain(float),
+    "needed": _plain(float | None),
     "alive_after": _plain(float | None),
     "ticket": _plain(str),
     "aloof": _plain(tuple[str, float] | None),
