@@ -273,8 +273,8 @@ def rejoin(view: View, memory: Memory) -> Step:
         return Hold("the provider does not list me as present: I do not join")
     if isinstance(view.o.process, Running):
         return Stop("my data is no longer part of the cluster: stop etcd before joining anew")
-    if older := _too_old(view):
-        return Hold(older)
+    if obstacle := _too_old(view) or _unreachable(view):
+        return Hold(obstacle)
     join = disk.stamp.join
     if join is not None and join.generation == charter.number and join.member_id in {m.id for m in view.learners}:
         return _begin(view, join, disk)
@@ -290,6 +290,14 @@ def _too_old(view: View) -> str:
     if not (0, 0) < minor(mine) < oldest:
         return ""
     return f"etcd {mine} is configured here, and the cluster runs {oldest[0]}.{oldest[1]}: it takes no older one"
+
+
+def _unreachable(view: View) -> str:
+    """A joiner's etcd ends unless it finds a member at the peer URL that it was given, which may be about to change."""
+    if len(view.voters) != 1 or view.instance_at(view.voters[0].peer_urls) is not None:
+        return ""
+    report = view.reports.get(view.name_of(view.voters[0]))
+    return f"awaiting {report.name}, which is about to change its peer URL" if report and not report.paused else ""
 
 
 def _begin(view: View, join: Join, disk: Disk) -> Step:

@@ -135,8 +135,9 @@ def test_where_a_generation_died_at_birth_the_voters_before_it_are_awaited_trace
     (other,) = (node for node in survivors if node is not founder)
     power_off([other])
     (other.home / "armed").unlink()
-    destroy([founder])
-    founder.revive()
+    empty = [fleet["a"], fleet["b"], founder]  # nobody remembers what the other has told: the records alone do
+    destroy(empty)
+    revive(empty)
 
     fleet["a"].explains(f"awaiting {other.name}, which may hold more of an earlier generation", WAITS)
     unclaimed(fleet, LONGER)

@@ -173,6 +173,7 @@ _MEMORY: dict[str, Read] = {
     "starts": _plain(tuple[float, ...]),
     "unserved_since": _plain(float | None),
     "leaderless_since": _plain(float | None),
+    "unwatched": _plain(float),
     "heard": _plain(dict[str, float]),
     "asked": _plain(float | None),
     "witnessed": _plain(bool),
@@ -182,8 +183,6 @@ _MEMORY: dict[str, Read] = {
     "alive": _plain(tuple[int, float] | None),
     "lack": _plain(Lack),
     "alive_moved": _plain(float | None),
-    "unwatched": _plain(float),
-    "needed": _plain(float | None),
     "alive_after": _plain(float | None),
     "ticket": _plain(str),
     "aloof": _plain(tuple[str, float] | None),
@@ -199,5 +198,6 @@ _MEMORY: dict[str, Read] = {
     "joined": _plain(tuple[str, float] | None),
     "apart_since": _plain(float | None),
     "slow_since": _plain(float | None),
+    "needed": _plain(float | None),
     "let_go": _plain(frozenset[str]),
 }
