@@ -296,7 +296,8 @@ def _unreachable(view: View) -> str:
     """A joiner's etcd ends unless it finds a member at the peer URL that it was given, which may be about to change."""
     if len(view.voters) != 1 or view.instance_at(view.voters[0].peer_urls) is not None:
         return ""
-    report = view.reports.get(view.name_of(view.voters[0]))
+    instance = view.instance_of(view.voters[0])
+    report = view.reports.get(instance.name) if instance is not None else None
     return f"awaiting {report.name}, which is about to change its peer URL" if report and not report.paused else ""
 
 
