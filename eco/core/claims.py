@@ -101,6 +101,9 @@ def _awaited(view: View, voter: Voter) -> str:
         return f"{voter.name} ({report.situation}, {other})"
     if report is not None and report.situation == "ALIEN":
         return f"{voter.name} (ALIEN: {report.because})"
+    if report is not None and view.unswapped(voter):
+        way_out = f"see to that, or stop eco there and say: eco recover --lost {voter.name}"
+        return f"{voter.name} (it has founded generation {report.side}, and not started it: {way_out})"
     if report is not None and report.paused:
         return f"{voter.name} (paused)"
     if report is not None and report.holding is Holding.LATE:

@@ -580,15 +580,23 @@ class View:
         older than the charter that it has just founded."""
         if self.charter is None or voter.member_id not in self.recorded or holding not in _STOPPED:
             return False
-        report, side = self.reports.get(voter.name), self.disk.stamp.side if self.disk is not None else None
-        if voter.name == self.o.me:
-            newest, beside = self.newest, side.incarnation if side is not None else ""
-        else:
-            newest, beside = (report.newest, report.side_incarnation) if report is not None else (0, "")
+        report = self.reports.get(voter.name)
+        newest = self.newest if voter.name == self.o.me else report.newest if report is not None else 0
         volume, generation, _ = self._there(voter.name)
         older = 0 < generation < self.charter.number <= newest or self._precedes(voter)
         there = self._lay_on(voter, volume) or self.deleted(voter)
-        return older and voter.incarnation != beside and there and not self.reunited
+        return older and voter.incarnation != self._beside(voter.name) and there and not self.reunited
+
+    def _beside(self, name: str) -> str:
+        """The incarnation of a node's side directory; "" for none."""
+        if name == self.o.me:
+            side = self.disk.stamp.side if self.disk is not None else None
+            return side.incarnation if side is not None else ""
+        return self.reports[name].side_incarnation if name in self.reports else ""
+
+    def unswapped(self, voter: Voter) -> bool:
+        """Whether this voter is a founder whose data still lies beside that of the generation before."""
+        return voter.incarnation == self._beside(voter.name) != ""
 
     def _precedes(self, voter: Voter) -> bool:
         """Whether the data on this voter's node is of the member whose place it has taken."""
@@ -644,11 +652,12 @@ class View:
         return self.given_up(voter) and self.o.probes.get(voter.name) == Known(True)
 
     def frozen(self, voter: Voter) -> bool:
-        """Whether this voter's agent has pledged itself for the next number, and has read its log since."""
+        """Whether this voter's agent has pledged itself for the next number, and has read its log since. The pledge of
+        a founder before its swap is of the earlier data: what it has founded from will be started."""
         report = self.reports.get(voter.name)
         told = report is not None and self.binds(report.frozen, report.generation)
         pledged = self.pledged if voter.name == self.o.me else told
-        return pledged and self.evidence(voter) in {Evidence.HOLDING, Evidence.DAMAGED}
+        return pledged and not self.unswapped(voter) and self.evidence(voter) in {Evidence.HOLDING, Evidence.DAMAGED}
 
     def out(self, voter: Voter) -> bool:
         """Whether this voter can take part in no quorum, as long as the next number is not burnt. Damaged data is kept

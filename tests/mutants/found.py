@@ -1170,4 +1170,11 @@ FOUND = (
         " and",
         "tests/sim/test_ordinary_life.py::test_who_stays_for_the_others_takes_part_in_their_recovery",
     ),
+    mutant(
+        "found: a founder before its swap counts as frozen",
+        "eco/core/view.py",
+        " and not self.unswapped(voter)",
+        "",
+        "tests/sim/test_traces_of_recoveries.py::test_a_founder_that_is_stuck_in_its_swap_is_not_frozen_for_the_next_number",
+    ),
 )

@@ -31,6 +31,7 @@ from tests.sim.stories import (
     told,
     wipe,
 )
+from tests.sim.test_restored_stores import recover
 
 if TYPE_CHECKING:
     from eco.sim.machine import Machine
@@ -705,3 +706,36 @@ def test_an_order_is_heard_while_etcd_dies_at_every_start() -> None:
         await stage.until(healthy("abc"), WELL, "well")
 
     told("abc", story)
+
+
+@pytest.mark.parametrize("label", ["swap.begin", "swap.aside.member", "swap.stamp"])
+def test_a_founder_that_is_stuck_in_its_swap_is_not_frozen_for_the_next_number(label: str) -> None:
+    """Its pledge is of the data before. What it has founded from will be started, whatever is ordered meanwhile."""
+
+    async def story(stage: Stage) -> None:
+        await stage.for_seconds(100)
+        founder = followers(stage)[0]
+        await leave_only(stage, founder.name)
+
+        def fill_its_disk(at: str) -> None:
+            if at == label:
+                founder.ambush, founder.volume.trouble, founder.volume.unwritable = None, "no space left", True
+                stage.store.cut.add(founder.name)
+
+        founder.ambush = fill_its_disk
+        await stage.until(founded(2), WELL, "founded")
+        for name in "de":  # first by name, so that a snapshot would be theirs to restore
+            stage.add(name).start_agent()
+        await stage.for_seconds(60)
+
+        await recover(stage, "d")
+        await stage.for_seconds(LONG)
+
+        assert generations(stage) == [1, 2]
+        assert "it has founded generation 2, and not started it" in stage.scene()
+        founder.volume.mend()
+        stage.store.heal()
+        await stage.until(healthy(f"de{founder.name}"), WELL, "well")
+        assert stage.judge.charters[generations(stage)[-1]].by == founder.name
+
+    told("pqr", story)

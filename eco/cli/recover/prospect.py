@@ -286,7 +286,7 @@ def _loss(view: View, source: DataSet | Snapshot | None) -> str:
 
 
 def _known_end(view: View, source: Snapshot) -> str:
-    """How much that is. The cluster gives signs of life at times, and a snapshot may be newer than the last."""
+    """How much that is. A snapshot may be newer than the cluster's last sign of life."""
     seconds, registry = reseeding.age(view, source), view.registry
     if seconds is None or registry is None:
         return ""
