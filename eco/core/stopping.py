@@ -237,8 +237,8 @@ def _leave(view: View, memory: Memory, policy: Policy) -> Step:
         return _left(view, memory, policy, view.o.process, final=final)
     waited = view.o.now - asked if asked is not None else 0.0
     last = memory.needed if view.o.intent.stopping_since is None else None
-    lately = last is not None and view.o.now - last < policy.stop_patience  # only now can I be removed
-    if final and waited >= policy.leave_patience and not lately and not _indispensable(view):
+    lately = last is not None and view.o.now - last < policy.stop_patience  # once not needed, I can be removed
+    if final and waited >= policy.leave_patience and not lately:
         return Stop(f"asked to leave {waited:.0f} s ago; waiting no longer to be removed", then_exit=True)
     if view.leading:
         heir = successor(view)

@@ -956,7 +956,7 @@ FOUND = (
     mutant(
         "found: who is asked to leave takes the quorum along",
         "eco/core/stopping.py",
-        " and not _indispensable(view):",
+        " and not lately:",
         ":",
         "tests/sim/test_ordinary_life.py::test_who_is_asked_to_leave_stays_while_the_others_need_it",
     ),
@@ -1166,8 +1166,8 @@ FOUND = (
     mutant(
         "found: a leaver ends before it could be removed",
         "eco/core/stopping.py",
-        " and not lately and",
-        " and",
+        "view.o.now - last < policy.stop_patience",
+        "view.o.now == last",
         "tests/sim/test_ordinary_life.py::test_who_stays_for_the_others_takes_part_in_their_recovery",
     ),
     mutant(

@@ -157,10 +157,12 @@ def test_who_stop_side_by_side_as_their_turns_take_too_long_store_all_they_have(
 
 @pytest.mark.parametrize("names", ["a", "ab", "abc", "abcde"])
 @pytest.mark.parametrize("dead", ["", "b"])
-def test_whatever_all_had_when_they_stopped_is_in_the_store(names: str, dead: str) -> None:
+@pytest.mark.parametrize("after", [0, 2, 4])
+def test_whatever_all_had_when_they_stopped_is_in_the_store(names: str, dead: str, after: int) -> None:
     """One had been dead for a while, perhaps."""
 
     async def story(stage: Stage) -> None:
+        await stage.for_seconds(after)
         if len(names) > 2 and dead:
             stage.machines[dead].lose_power()
             await stage.for_seconds(20)
