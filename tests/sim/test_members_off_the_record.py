@@ -19,6 +19,7 @@ from tests.sim.stories import (
     generations,
     holds,
     isolate,
+    lasting_learner,
     leader,
     order,
     serving,
@@ -60,11 +61,7 @@ def test_voters_that_were_removed_by_hand_are_no_lost_majority() -> None:
 def test_a_learner_that_reboots_is_awaited_where_the_logs_prove_nothing(listed: Presence) -> None:
     async def story(stage: Stage) -> None:
         cluster, behind = serving(stage), followers(stage)[0]
-        stage.provider.desired = 4
-        learner = stage.add("d")
-        learner.start_agent()
-        await stage.until(lambda _: learner.process is not None, WELL, "joined", every=INSTANT)
-        stage.store.down = "503"  # so it stays a learner
+        learner = await lasting_learner(stage)
         await stage.for_seconds(10)
         isolate(stage, behind.name)
         await stage.for_seconds(12)
@@ -86,11 +83,7 @@ def test_a_learner_that_reboots_is_awaited_where_the_logs_prove_nothing(listed: 
 
 def test_an_order_ends_the_wait_for_a_learner_that_was_being_taken_away() -> None:
     async def story(stage: Stage) -> None:
-        stage.provider.desired = 4
-        learner = stage.add("d")
-        learner.start_agent()
-        await stage.until(lambda _: learner.process is not None, WELL, "joined", every=INSTANT)
-        stage.store.down = "503"  # so it stays a learner
+        learner = await lasting_learner(stage)
         await stage.for_seconds(20)
         learner.presence = Presence.LEAVING
         learner.lose_power()

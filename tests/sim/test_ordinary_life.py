@@ -372,14 +372,19 @@ def test_a_machine_is_replaced_through_a_store_that_takes_a_second_for_everythin
     told("abc", story)
 
 
+async def stays_for_the_others(stage: Stage, leaver: Machine, off: Machine) -> None:
+    """One is asked to leave while another is off, and its patience has long run out."""
+    off.lose_power()
+    await stage.for_seconds(15)
+    assert leaver.agent is not None
+    leaver.agent.call(leaver.agent.loop.ask_to_leave)
+    await stage.for_seconds(LONG)
+
+
 def test_a_leaver_that_has_founded_stays_until_replacements_have_booted() -> None:
     async def story(stage: Stage) -> None:
         (leaver, off), first = followers(stage), leader(stage)
-        off.lose_power()
-        await stage.for_seconds(15)
-        assert leaver.agent is not None
-        leaver.agent.call(leaver.agent.loop.ask_to_leave)
-        await stage.for_seconds(LONG)
+        await stays_for_the_others(stage, leaver, off)
 
         destroy(stage, [off.name, first.name])
         await stage.until(founded(2), WELL, "founded")
@@ -444,11 +449,7 @@ def test_who_is_asked_to_leave_stays_while_the_others_need_it() -> None:
 def test_who_stays_for_the_others_takes_part_in_their_recovery() -> None:
     async def story(stage: Stage) -> None:
         (leaver, off), first = followers(stage), leader(stage)
-        off.lose_power()
-        await stage.for_seconds(15)
-        assert leaver.agent is not None
-        leaver.agent.call(leaver.agent.loop.ask_to_leave)
-        await stage.for_seconds(LONG)
+        await stays_for_the_others(stage, leaver, off)
 
         wipe(first)
         wipe(off)
@@ -481,11 +482,7 @@ def test_a_leaver_that_is_paused_starts_no_etcd() -> None:
 def test_who_stays_for_the_others_starts_its_etcd_again_when_that_dies() -> None:
     async def story(stage: Stage) -> None:
         leaver, off = followers(stage)
-        off.lose_power()
-        await stage.for_seconds(15)
-        assert leaver.agent is not None
-        leaver.agent.call(leaver.agent.loop.ask_to_leave)
-        await stage.for_seconds(LONG)
+        await stays_for_the_others(stage, leaver, off)
 
         leaver.kill_etcd()
 

@@ -24,6 +24,7 @@ from tests.sim.stories import (
     generations,
     holds,
     isolate,
+    lasting_learner,
     leader,
     mount_late,
     played,
@@ -152,11 +153,7 @@ def test_images_await_a_learner_that_has_told_of_more_and_falls_silent(*, return
     async def story(stage: Stage) -> None:
         before = await power_cycled(stage)
         await stage.for_seconds(2 * OFTEN)
-        stage.provider.desired = 4
-        learner = stage.add("d")
-        learner.start_agent()
-        await stage.until(lambda _: learner.process is not None, WELL, "joined", every=INSTANT)
-        stage.store.down = "503"  # so it stays a learner
+        await lasting_learner(stage)
         await stage.for_seconds(20)
         await stage.until(in_step("d"), WELL, "in step", every=INSTANT)
         off(stage)
@@ -469,11 +466,7 @@ def test_images_do_not_pass_over_a_learner_that_has_more_than_they_and_not_all()
     async def story(stage: Stage) -> None:
         before = await power_cycled(stage)
         await stage.for_seconds(2 * OFTEN)
-        stage.provider.desired = 4
-        learner = stage.add("d")
-        learner.start_agent()
-        await stage.until(lambda _: learner.process is not None, WELL, "joined", every=INSTANT)
-        stage.store.down = "503"  # so it stays a learner
+        learner = await lasting_learner(stage)
         await stage.for_seconds(20)
         off(stage, "d")
         stage.store.recover()
