@@ -19,7 +19,7 @@ import logging
 from contextlib import asynccontextmanager
 from dataclasses import dataclass, field
 from math import inf
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, NamedTuple
 from zlib import crc32
 
 from eco.agent.receipts import Receipts
@@ -413,14 +413,15 @@ class Backups:
 
     async def _final(self, o: Observation, member: Path) -> str:
         """What is new goes first; only then is there time to doubt a snapshot that was there before."""
-        database, view, taken = member / DATABASE, view_of(o), self._taken
-        applied = (await _at_rest(database))[0].consistent_index
-        said = await self._left(view, database, applied)
+        left, view, taken = await _at_rest(member / DATABASE), view_of(o), self._taken
+        applied = left.head.consistent_index
+        said = await self._left(view, left, applied)
         if whole := await self._whole_log():
-            database, said = whole, await self._left(view, whole, applied)
+            left = await _at_rest(whole)
+            said = await self._left(view, left, applied)
         newest = self._newest(view)
         if newest is not None and self._taken == taken and await self._has_rotted(newest, LAST_DOUBT):
-            return await self._left(view, database, applied, anyway=True)
+            return await self._left(view, left, applied, anyway=True)
         return said
 
     async def _whole_log(self) -> Path | None:
@@ -433,19 +434,19 @@ class Backups:
             log.warning("What the log alone holds cannot be saved: %s", fault, extra={"event": "snapshot.short"})
             return None
 
-    async def _left(self, view: View, database: Path, applied: int, *, anyway: bool = False) -> str:
+    async def _left(self, view: View, left: _AtRest, applied: int, *, anyway: bool = False) -> str:
         """Store a database that holds anything new, or `anyway`. What it holds beyond the entry `applied` is not known
         to be committed."""
         await self._list()
-        newest, (left, size) = self._newest(view), await _at_rest(database)
-        if not left.consistent_index:  # as one of a newer generation it would outrank all that there is
+        newest, head = self._newest(view), left.head
+        if not head.consistent_index:  # as one of a newer generation it would outrank all that there is
             return "etcd has applied nothing: the leader's database had not come yet"
-        if newest is not None and reaches(newest, left.term, left.consistent_index) and not anyway:
+        if newest is not None and reaches(newest, head.term, head.consistent_index) and not anyway:
             return f"nothing has changed since {newest.key}"
         log.info("Taking the final snapshot.", extra={"event": "snapshot.begins"})
         async with self._under_way() as seconds:
             version = view.mine.mine.version if view.mine else str(self.world.binaries.version)
-            snapshot = await self._store(view, streamed(database), version, size, left.consistent_index - applied)
+            snapshot = await self._store(view, streamed(left.path), version, left.size, head.consistent_index - applied)
         self._taken += 1
         return _told(snapshot, seconds())
 
@@ -590,12 +591,20 @@ def restored_from(view: View) -> frozenset[str]:
     return frozenset(keys - {""})
 
 
-async def _at_rest(database: Path) -> tuple[Database, int]:
-    """What a database says, and its size in bytes. Raises `Unavailable`, `Corrupt`."""
+class _AtRest(NamedTuple):
+    """A database that no etcd works on, what it says, and its size in bytes."""
+
+    path: Path
+    head: Database
+    size: int
+
+
+async def _at_rest(database: Path) -> _AtRest:
+    """Raises `Unavailable`, `Corrupt`."""
     from eco.etcd import bolt  # noqa: PLC0415 - the start of etcd does not wait for it
 
     try:
-        return await asyncio.to_thread(lambda: (bolt.read(database), database.stat().st_size))
+        return await asyncio.to_thread(lambda: _AtRest(database, bolt.read(database), database.stat().st_size))
     except OSError as fault:
         raise Unavailable(f"the database cannot be read: {fault.strerror}") from fault
 

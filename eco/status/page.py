@@ -362,17 +362,22 @@ def _state(report: Report) -> str:
 
 def newest(o: Observation) -> Charter | None:
     """The charter of the newest generation, None when none is known."""
-    charters = o.registry.value.charters if isinstance(o.registry, Known) else ()
-    return next((charter for charter in reversed(charters) if charter.verdict is Verdict.FOUNDS), None)
+    return next((charter for charter in reversed(_charters(o)) if charter.verdict is Verdict.FOUNDS), None)
+
+
+def _charters(o: Observation) -> tuple[Charter, ...]:
+    return o.registry.value.charters if isinstance(o.registry, Known) else ()
 
 
 def lost(o: Observation) -> Loss | None:
     """What the newest founding may have lost; else one of the hour before it, which nobody may have noticed yet."""
     last = newest(o)
-    if last is None or last.loss is not None or not isinstance(o.registry, Known):
-        return last.loss if last is not None else None
+    if last is None:
+        return None
+    if last.loss is not None:
+        return last.loss
     since = (instant(last.at) or inf) - LATELY
-    for charter in reversed(o.registry.value.charters):
+    for charter in reversed(_charters(o)):
         if charter.loss is not None and (instant(charter.at) or -inf) >= since:
             return replace(
                 charter.loss,
