@@ -30,6 +30,7 @@ from eco.core.model import (
 from eco.core.sight import Known, Unknown
 from eco.core.view import View
 from eco.errors import Refused, Unavailable
+from tests.agent.world import database, write
 from tests.support import wait_until
 
 if TYPE_CHECKING:
@@ -554,3 +555,20 @@ async def test_an_etcd_that_makes_its_files_in_the_middle_of_a_look_is_not_told_
 
     assert isinstance(o.mine, Known)
     assert not View(o).adrift
+
+
+@pytest.mark.parametrize("moved", [True, False])
+async def test_a_node_at_another_address_than_its_member_asks_who_runs_there(site: Site, *, moved: bool) -> None:
+    """The page of the time when its etcd ran stands for that of the original."""
+    etcd = await site.alive("a")
+    (a,), (member,) = site.nodes.values(), etcd.members.values()
+    await show(a)
+    a.child.end(Exit.CRASHED)
+    write(a.directory / "member" / "snap" / "db", database(members=[member]))
+    recorded = str(int(member.id, 16))  # the host in the peer URL of such a database
+    a.provider.group = listing(Instance("a", "elsewhere" if moved else recorded))
+
+    o = await a.look()
+
+    assert o.namesake == (shown(a) if moved else None)
+    assert bool(View(o).doubled) is moved

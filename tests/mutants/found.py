@@ -1177,4 +1177,25 @@ FOUND = (
         "",
         "tests/sim/test_traces_of_recoveries.py::test_a_founder_that_is_stuck_in_its_swap_is_not_frozen_for_the_next_number",
     ),
+    mutant(
+        "found: nobody is asked at the former address",
+        "eco/agent/look.py",
+        "None if running else former(disk, instance)",
+        "None",
+        "tests/agent/test_agent_look.py::test_a_node_at_another_address_than_its_member_asks_who_runs_there",
+    ),
+    mutant(
+        "found: a copy starts beside its namesake",
+        "eco/core/view.py",
+        "other = self.o.namesake",
+        "other = None",
+        "tests/core/test_changed_addresses.py::test_data_is_not_started_while_its_member_runs_at_its_former_address",
+    ),
+    mutant(
+        "found: an only voter is joined at its former address",
+        "eco/core/membership.py",
+        " or _unreachable(view)",
+        "",
+        "tests/core/test_changed_addresses.py::test_an_only_voter_is_joined_once_its_peer_url_is_right_or_will_not_change",
+    ),
 )
