@@ -26,7 +26,8 @@ def leave(config: ConfigOption = DEFAULT, output: OutputOption = Output.TEXT) ->
     """Take this node out of the cluster for good: hand over, be removed, stop.
 
     The others go on without it; its data stays where it is. Where they would
-    have no quorum, it goes on serving until it can be removed.
+    have no quorum, it goes on serving until it can be removed. A voter refuses
+    while it cannot reach the store, without which none is removed.
     [bold]eco status[/bold] shows how far it is.
     """
     _ask("leave", config, output)

@@ -25,7 +25,7 @@ from eco.core.membership import look_after, successor
 from eco.core.model import Data, Exit, Holding, Presence, Report, Running
 from eco.core.quorum import has_quorum
 from eco.core.seeding import listed
-from eco.core.sight import Known
+from eco.core.sight import Known, Unknown
 from eco.core.situation import dormant, unstartable
 from eco.core.steps import Hold, MoveLeader, Start, Step, Stop
 
@@ -239,7 +239,8 @@ def _leave(view: View, memory: Memory, policy: Policy) -> Step:
     last = memory.needed if view.o.intent.stopping_since is None else None
     lately = last is not None and view.o.now - last < policy.stop_patience  # once not needed, I can be removed
     if final and waited >= policy.leave_patience and not lately:
-        return Stop(f"asked to leave {waited:.0f} s ago; waiting no longer to be removed", then_exit=True)
+        stays = f"; {why}: my member stays on etcd's list" if (why := unremovable(view)) else ""
+        return Stop(f"asked to leave {waited:.0f} s ago; waiting no longer to be removed{stays}", then_exit=True)
     if view.leading:
         heir = successor(view)
         if heir is not None:
@@ -248,17 +249,26 @@ def _leave(view: View, memory: Memory, policy: Policy) -> Step:
     if view.removed:
         return Stop("I have been removed from the cluster", then_exit=final)
     needed = (
-        "; without me there is no quorum until then (to stay, restart eco)" if final and _indispensable(view) else ""
+        "; without me there is no quorum until then (to stay, restart eco)" if final and indispensable(view) else ""
     )
-    return Hold(f"leaving: awaiting my removal by the leader's agent{needed}")
+    stuck = f"; {why}" if (why := unremovable(view)) else ""
+    return Hold(f"leaving: awaiting my removal by the leader's agent{stuck}{needed}")
+
+
+def unremovable(view: View) -> str:
+    """Why my member would not be removed now, as far as I can tell: a change of voters begins with its roster."""
+    registry = view.o.registry
+    if not isinstance(registry, Unknown) or view.my_id not in {m.id for m in view.voters}:
+        return ""
+    return f"no voter is removed while the store cannot be asked ({registry.because})"
 
 
 def needed_at(view: View, memory: Memory) -> float | None:
     """What to remember as `Memory.needed`."""
-    return view.o.now if view.o.intent.leaving_since is not None and _indispensable(view) else memory.needed
+    return view.o.now if view.o.intent.leaving_since is not None and indispensable(view) else memory.needed
 
 
-def _indispensable(view: View) -> bool:
+def indispensable(view: View) -> bool:
     """Whether nodes that stay would have no quorum without me, and no supervisor waits for my end. Where no etcd tells
     who votes, and none serves, the records do. A generation that has had no voter but me awaits all who are desired."""
     recorded = () if view.quorum_seen else (v.name for voters in view.voter_sets for v in voters)
@@ -273,7 +283,7 @@ def _indispensable(view: View) -> bool:
 def _left(view: View, memory: Memory, policy: Policy, process: Stopped, *, final: bool) -> Step:
     why = dormant(view, memory, policy)
     startable = why != "" and not (process.exit is Exit.REMOVED or memory.cautions.rival)
-    needed = startable and not view.o.intent.paused and _indispensable(view)
+    needed = startable and not view.o.intent.paused and indispensable(view)
     if final and not needed:
         return Stop("asked to leave; etcd has stopped", then_exit=True)
     if view.o.upkeep.rewriting:

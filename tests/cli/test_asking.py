@@ -1,12 +1,19 @@
 from __future__ import annotations
 
+import asyncio
 import json
 import os
+from dataclasses import replace
 from typing import TYPE_CHECKING
 
 import pytest
 
+from eco.agent.address import note
+from eco.cli.asking import post
+from eco.config.loading import load
+from eco.core.model import Group, Instance, Medium
 from eco.status.http import Response
+from providers.static import Static
 from tests.cli.conftest import FakeAgent, configure
 
 if TYPE_CHECKING:
@@ -103,3 +110,33 @@ async def test_an_agent_that_listens_everywhere_is_called_on_loopback(
     result = await eco("pause", "-c", configure(config.parent, [elsewhere], **{"listen-address": listening}))
 
     assert result.exit_code == 0
+
+
+class SilentProvider(Static):
+    """Of a cloud that takes the question, and never answers."""
+
+    async def look(self) -> Group:
+        return await asyncio.Future[Group]()
+
+
+async def test_a_provider_that_never_answers_keeps_nobody_from_asking_the_agent(
+    trio: list[FakeAgent], config: Path
+) -> None:
+    trio[0].answers["/leave"] = Response(200, b'{"done": "it will be done"}')
+    loaded = load(config, runs=False)
+    note(loaded.etcd.data_dir / "eco/group.json", (await loaded.provider.look()).instances)
+    silent = replace(loaded, provider=SilentProvider("n1", config, Medium.PERSISTENT))
+
+    response = await asyncio.wait_for(post("leave", silent), 15)
+
+    assert response.status == 200
+
+
+async def test_a_node_that_is_on_no_list_is_told_so(eco: Eco, trio: list[FakeAgent], config: Path) -> None:
+    note(config.parent / "data/eco/group.json", (Instance("n2", trio[1].address.host),))
+    configure(config.parent, trio, asg={"provider": "static", "name": "n1", "file": "missing.yaml"})
+
+    result = await eco("leave", "--config", config)
+
+    assert result.exit_code == 1
+    assert "n1, is not on the provider's list" in result.stderr

@@ -446,6 +446,38 @@ def test_who_is_asked_to_leave_stays_while_the_others_need_it() -> None:
     told("abc", story)
 
 
+def test_who_is_needed_says_so_to_whoever_asks_it_to_leave() -> None:
+    async def story(stage: Stage) -> None:
+        leaver, off = followers(stage)
+        off.lose_power()
+        await stage.for_seconds(20)
+        assert leaver.agent is not None
+
+        said = leaver.agent.loop.ask_to_leave()
+
+        assert said.startswith("the others have no quorum without this node: it stays until")
+
+    told("abc", story)
+
+
+def test_a_leaver_says_that_it_awaits_the_store_and_that_it_ends_as_a_member() -> None:
+    async def story(stage: Stage) -> None:
+        leaver, _ = followers(stage)
+        leaver.supervised, agent = False, leaver.agent
+        assert agent is not None
+        stage.store.down = "503"
+
+        agent.call(agent.loop.ask_to_leave)
+
+        await stage.for_seconds(30)
+        assert "no voter is removed while the store cannot be asked (503" in stage.scene()
+        await stage.until(lambda _: leaver.agent is None, WELL, "it has ended")
+        assert agent.decision is not None
+        assert "my member stays on etcd's list" in agent.decision.because
+
+    told("abc", story)
+
+
 def test_who_stays_for_the_others_takes_part_in_their_recovery() -> None:
     async def story(stage: Stage) -> None:
         (leaver, off), first = followers(stage), leader(stage)
