@@ -286,12 +286,13 @@ def _loss(view: View, source: DataSet | Snapshot | None) -> str:
 
 
 def _known_end(view: View, source: Snapshot) -> str:
-    """How much that is. A snapshot may be newer than the cluster's last sign of life."""
+    """How much that is. A snapshot may be newer than the cluster's last sign of life, which needs the store."""
     seconds, registry = reseeding.age(view, source), view.registry
     if seconds is None or registry is None:
         return ""
     heard = f"; the cluster was last heard of at revision {registry.alive.revision}, {registry.alive.at}"
-    return f": up to {seconds:.0f} s of them{heard if registry.alive.revision > source.revision else ''}"
+    bound = f": up to {seconds:.0f} s of them, or more if it served on without the store"
+    return bound + heard if registry.alive.revision > source.revision else bound
 
 
 def _remedies(view: View, source: DataSet | Snapshot | None) -> tuple[str, ...]:
