@@ -127,9 +127,10 @@ def _earlier_life(view: View, memory: Memory, policy: Policy) -> str:
         return unwatched_word(view, memory, policy)
     told = memory.cautions
     if elsewhere := sorted({*told.elsewhere, *(name for r in view.reports.values() for name in r.elsewhere)}):
-        return f"{listed(elsewhere)} had the records of this cluster in another store: give this node that one; {ANEW}"
+        anew = "" if _holders(view) else f"; {ANEW}"
+        return f"{listed(elsewhere)} had the records of this cluster in another store: give this node that one{anew}"
     if charter is None and told.stored and not (registry is not None and registry.snapshots):
-        return f"the store had {told.stored}, and has none now: mount it; {ANEW}"
+        return f"the store had {told.stored}, and has none now: mount it{_without_the_store(view)}"
     if charter is None or registry is None:
         beaten = registry is not None and registry.alive.counter > 0
         return "a cluster has lived under this registry, which has lost its charter" if beaten else ""
@@ -137,6 +138,22 @@ def _earlier_life(view: View, memory: Memory, policy: Policy) -> str:
         return f"{lived}, and no empty cluster takes its place unasked"
     standing = [v.name for v in charter.founders if view.evidence(v) not in LOST]
     return f"generation {charter.number} was founded, and {listed(standing)} may hold its data" if standing else ""
+
+
+def _holders(view: View) -> list[Report]:
+    """Beside their data no empty cluster is born, whatever is ordered."""
+    return [report for _, report in sorted(view.reports.items()) if report.holding.is_something]
+
+
+def _without_the_store(view: View) -> str:
+    """What else a person can do, as a clause. A quorum that serves gives the records back unasked."""
+    holders, ours = _holders(view), view.registry.registry_id if view.registry else ""
+    if not holders:
+        return f"; {ANEW}"
+    members = [r.name for r in holders if r.generation and ours in ("", r.registry_id)]
+    if not members or any(r.serving for r in holders):
+        return ""
+    return f"; or, if it is lost for good, go on from the data of {listed(members)}: eco recover --yes"
 
 
 def _seen_by_peers(view: View) -> str:

@@ -25,6 +25,7 @@ from tests.sim.stories import (
     told,
     wipe,
 )
+from tests.sim.test_restored_stores import recover, restore
 
 if TYPE_CHECKING:
     from eco.sim.machine import Machine
@@ -457,3 +458,44 @@ def test_an_order_is_void_for_a_survivor_that_has_not_joined_the_generation_that
         await stage.for_seconds(30)
 
     told("abcde", story, loses=True)
+
+
+def test_beside_a_peer_with_data_an_empty_node_advises_what_keeps_that_data() -> None:
+    """The store is lost for good, and two of three disks."""
+
+    async def story(stage: Stage) -> None:
+        await stage.for_seconds(60)
+        await leave_only(stage, "c", but="ab")
+        stage.machines["c"].set_paused(paused=True)
+        for name in "ab":
+            wipe(stage.machines[name])
+        stage.store.cut |= {"c"}
+        await stage.for_seconds(20)
+        restore(stage, {})
+        stage.store.heal()
+        stage.machines["c"].set_paused(paused=False)
+        await stage.for_seconds(60)
+
+        said = says(stage.machines["a"])
+
+        assert said.endswith("mount it; or, if it is lost for good, go on from the data of c: eco recover --yes")
+        await recover(stage, "a")
+        await stage.until(lambda _: "eco recover --lost a" in stage.scene(), WELL, "asked what no record tells")
+        await recover(stage, "a", "a", "b")
+        await stage.until(healthy("abc"), WELL, "recovered")
+
+    told("abc", story, snapshots_every=0)
+
+
+def test_beside_a_cluster_that_serves_from_another_store_no_empty_one_is_advised() -> None:
+    async def story(stage: Stage) -> None:
+        machine = stage.add("x")
+        machine.store = empty_store(stage)
+        destroy(stage, "a")
+
+        machine.start_agent()
+        await stage.for_seconds(60)
+
+        assert says(machine).endswith("in another store: give this node that one")
+
+    told("abc", story)
