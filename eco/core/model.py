@@ -317,7 +317,8 @@ class ArchiveView(Struct, frozen=True):
     of them names, condemned or not: every node sees the same one. `locked` says why this node could not decrypt the
     best one, "" when it could. `unread` are the manifests that the store refuses, or that a newer eco has written, with
     the reason: those snapshots may be good, and are not among `snapshots` either. `reading` are the keys of those that
-    somebody reads just now, to restore or to verify them.
+    somebody reads just now, to restore or to verify them. Where there is no snapshot, `stray` names an object that
+    looks like part of one, if there is any.
     """
 
     snapshots: tuple[Snapshot, ...] = ()
@@ -326,6 +327,7 @@ class ArchiveView(Struct, frozen=True):
     locked: str = ""
     unread: Mapping[str, str] = field(default_factory=dict)
     reading: frozenset[str] = frozenset()
+    stray: str = ""
 
     def above(self, keys: Mapping[str, str]) -> dict[str, str]:
         """Those of `condemned` or `unread` that rank above the best snapshot by their names."""

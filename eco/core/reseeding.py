@@ -215,6 +215,9 @@ def revival(view: View, memory: Memory, policy: Policy) -> Step | None:
     source = best(view)
     if source is None:
         mend = f" (restart eco on every node once {max(archive.condemned)} is mended)" if archive.condemned else ""
+        mend += (
+            f" ({archive.stray} is no whole snapshot: bring both files, named as they were)" if archive.stray else ""
+        )
         orders = "`eco recover --accept-data-loss` begins an empty cluster, if no other is left"
         none = unusable(view, ordered(view)) or f"no snapshot of the earlier cluster in the store can be restored{mend}"
         return None if view.may_begin_empty else Hold(f"{none}; {orders}")

@@ -66,10 +66,9 @@ AWAY = 90.0
 _OWNER = "cluster.json"
 _DEED = "owner.json"
 _BEAT = "alive.json"
-_MANIFEST = re.compile(r"snapshots/[0-9]+/.+\.json")
-_BACKUP = re.compile(r"snapshots/[0-9]+/.+\.(json|db\.zst)")
+_MANIFEST = re.compile(r"snapshots/([0-9]{8})/[0-9a-f]{16}-.+\.json")
+_BACKUP = re.compile(rf"{_MANIFEST.pattern}|snapshots/[0-9]+/.+\.db\.zst")
 """Without a charter, data that lacks its manifest is no upload that was cut short: somebody has brought it there."""
-_OURS = re.compile(r"snapshots/([0-9]{8})/[0-9a-f]{16}-.+\.json")
 _CHARTER = re.compile(r"charters/([0-9]{8})\.json")
 _GREETING = re.compile(r"greetings/([^/]+)\.json")
 _ORDER = re.compile(r"orders/([0-9]{8})/([0-9]{4})\.json")
@@ -177,7 +176,7 @@ class Registry:
             greetings={greeting.incarnation: greeting.nonce for greeting in greetings},
             snapshots=any(map((_MANIFEST if charters else _BACKUP).fullmatch, keys))
             or await self._has_foreign(charters),
-            lived=0 if charters else max((int(ours[1]) for ours in map(_OURS.fullmatch, keys) if ours), default=0),
+            lived=0 if charters else max((int(ours[1]) for ours in map(_MANIFEST.fullmatch, keys) if ours), default=0),
             past=await self._past(keys, charters),
             orders=await self._orders(keys, decided),
             authority=max(

@@ -101,7 +101,14 @@ class Archive:
         broken = {key: str(fault) for key, fault in self._broken.items() if key not in unread}
         reading = frozenset(key for key, since in self._readers(keys).values() if self._now() - since < ORPHANED)
         view = ArchiveView(tuple(good), {**broken, **self._condemned}, lived, unread=unread, reading=reading)
-        return replace(view, locked=await self._locked(good[-1])) if good else view
+        if not good:
+            return replace(view, stray=self._stray(keys))
+        return replace(view, locked=await self._locked(good[-1]))
+
+    def _stray(self, keys: frozenset[str]) -> str:
+        """The last object that may be part of a snapshot, and belongs to no manifest that was read."""
+        manifests = self._known.keys() | self._broken.keys()
+        return max(filter(naming.may_be_part, keys - manifests - {*map(naming.beside, manifests)}), default="")
 
     def _readers(self, keys: frozenset[str]) -> dict[str, tuple[str, datetime]]:
         """What says that a snapshot is read: which, and since when."""

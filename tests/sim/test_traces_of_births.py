@@ -162,3 +162,30 @@ def test_a_founder_that_is_killed_while_it_begins_anew_still_knows_that_it_had_n
         await stage.until(healthy("a"), BORN, "born")
 
     played(stage, story)
+
+
+def test_an_object_that_is_no_snapshot_is_left_alone_and_keeps_nobody_from_being_born() -> None:
+    stage, foreign = Stage(SEED, "abc"), "k/snapshots/1/x.json"
+    stage.store.objects[foreign] = b"somebody's"
+
+    async def story() -> None:
+        stage.start()
+        await stage.until(healthy("abc"), BORN, "born")
+        await stage.until(lambda _: bool(stage.snapshots), WELL, "backed up")
+
+    assert played(stage, story).store.objects[foreign] == b"somebody's"
+
+
+@pytest.mark.parametrize("key", ["snapshots/1/backup.db.zst", "snapshots/00000001/00000000000000ff-x.json"])
+def test_what_may_be_part_of_a_snapshot_forbids_an_empty_cluster_and_is_named(key: str) -> None:
+    stage = Stage(SEED, "abc")
+    stage.store.objects[f"k/{key}"] = b"brought here"
+
+    async def story() -> None:
+        stage.start()
+        await stage.for_seconds(LONG)
+
+        assert not stage.judge.charters
+        assert f"{key} is no whole snapshot" in stage.scene()
+
+    played(stage, story)
