@@ -46,6 +46,7 @@ from eco.core.survivors import (
     data_sets,
     described,
     falls_short,
+    is_last_word,
     no_source,
     ordered,
     reference,
@@ -312,7 +313,19 @@ def loss(view: View, side: Side, restored: Restored, source: DataSet | Snapshot)
     says += f"; {restored.dropped}" if restored.dropped else ""
     passed = sorted(key for key in archive.condemned if key > reference(source)) if archive else []
     says += f"; newer snapshots that cannot be restored from: {', '.join(passed)}" if passed else ""
+    if isinstance(source, Snapshot) and not (until or restored.dropped) and is_last_word(view, source):
+        says = _all_that_is_known(source)
     return Loss(restored.index, restored.revision, says, until=until, seconds=seconds, unsure=unsure)
+
+
+def _all_that_is_known(source: Snapshot) -> str:
+    """No proof: a cluster that is started again while the store is away leaves no trace of that there."""
+    snapshot = f"its snapshot of {source.taken_at} (revision {source.revision})"
+    unseen = f"would not of those in its last {UNHEARD:.0f} s, or while it served without the store"
+    unseen += (
+        f"; the last {source.unsure} entries that are kept were not known to be committed" if source.unsure else ""
+    )
+    return f"nothing is lost unless the cluster took writes beyond {snapshot}: the store knows of none, but {unseen}"
 
 
 def _unsure(view: View, restored: Restored, source: DataSet | Snapshot) -> int:

@@ -158,6 +158,17 @@ def nothing_left(view: View) -> bool:
     return not archive.snapshots if archive is not None else view.registry is not None and not view.registry.snapshots
 
 
+def is_last_word(view: View, snapshot: Snapshot) -> bool:
+    """Whether nothing in the store tells of a later write: no generation, no sign of life, no other snapshot."""
+    archive, registry = archive_of(view), view.registry
+    if archive is None or registry is None or archive.snapshots[-1:] != (snapshot,):
+        return False
+    beat, passed = registry.alive, archive.above({**archive.condemned, **archive.unread})
+    return (
+        0 < view.newest == snapshot.generation == beat.generation and beat.revision <= snapshot.revision and not passed
+    )
+
+
 def ruins(view: View) -> list[str]:
     """Whose data directory holds damaged data."""
     mine = {view.o.me} if view.spoiled else set()

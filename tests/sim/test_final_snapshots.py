@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import pytest
+
 from eco.sim.stage import Stage, healthy
 from tests.sim.stories import INSTANT, WELL, founded, told
 from tests.sim.test_reverts_and_more import off, on
@@ -47,3 +49,63 @@ def test_no_final_snapshot_goes_into_a_store_that_is_not_mounted() -> None:
         assert not [key for key in stage.store.objects if "/snapshots/" in key]
 
     told("abc", story)
+
+
+async def stop_all(stage: Stage) -> None:
+    machines = stage.machines.values()
+    for machine in machines:
+        machine.supervised = False
+        machine.stop_agent()
+    await stage.until(lambda _: all(m.agent is None for m in machines), WELL, "stopped")
+    for machine in machines:
+        machine.supervised = True
+
+
+async def said_after_all_disks_are_lost(stage: Stage) -> str:
+    off(stage)
+    stage.store.recover()
+    for machine in stage.machines.values():
+        machine.volume.wipe()
+    on(stage)
+    await stage.until(founded(2), WELL, "recovered")
+    await stage.until(healthy("abc"), WELL, "well")
+    loss = stage.judge.charters[2].loss
+    assert loss is not None, "revisions are raised, whatever is said"
+    return loss.says
+
+
+@pytest.mark.parametrize("again", [False, True])
+def test_after_a_final_snapshot_nothing_is_called_lost_but_what_the_store_cannot_know_of(*, again: bool) -> None:
+    """The store looks the same where the cluster has served again without it."""
+
+    async def story(stage: Stage) -> None:
+        await stage.for_seconds(100)
+        await stop_all(stage)
+        final = stage.snapshots[max(stage.snapshots)]
+        if again:
+            stage.store.down = "503"
+            off(stage)
+            on(stage)
+            await stage.for_seconds(100)
+
+        said = await said_after_all_disks_are_lost(stage)
+
+        assert said.startswith(
+            f"nothing is lost unless the cluster took writes beyond its snapshot of {final.taken_at}"
+        )
+        assert "or while it served without the store" in said
+
+    assert bool(told("abc", story, loses=again).judge.lost) is again
+
+
+def test_writes_may_be_lost_where_the_cluster_was_heard_of_after_its_final_snapshot() -> None:
+    async def story(stage: Stage) -> None:
+        await stage.for_seconds(100)
+        await stop_all(stage)
+        off(stage)
+        on(stage)
+        await stage.for_seconds(100)
+
+        assert (await said_after_all_disks_are_lost(stage)).startswith("writes after revision")
+
+    told("abc", story, loses=True)

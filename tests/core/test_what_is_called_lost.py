@@ -1,0 +1,52 @@
+"""What a charter says of a recovery from a snapshot: the milder words are for where nothing tells of a later write."""
+
+from __future__ import annotations
+
+from typing import Any
+
+import pytest
+from msgspec.structs import replace
+
+from eco.core.model import ArchiveView, Beat, Origin, Snapshot
+from eco.core.reseeding import loss
+from eco.core.sight import Known
+from eco.core.view import View
+from tests.core.scenes import bare, founding, made_ready, scene
+
+LAST = Snapshot("s5", 40, 1, 1, 50, 2, taken_at="2026-03-01T10:00:00+00:00", raw_sha256="x")
+BEAT = Beat(9, at="2026-03-01T09:59:50+00:00", index=50, revision=40, generation=1)
+ARCHIVE = ArchiveView((LAST,))
+
+
+def said(source: Snapshot = LAST, archive: ArchiveView = ARCHIVE, alive: Beat = BEAT, **other: Any) -> str:
+    side, restored = made_ready(3, source.key, Origin.SNAPSHOT)
+    view = View(scene(bare(), {}, archive=Known(archive), alive=alive, **other))
+    lost = loss(view, side, restored, source)
+    assert lost is not None
+    return lost.says
+
+
+def test_where_no_later_write_is_known_of_the_condition_is_told() -> None:
+    assert said().startswith("nothing is lost unless the cluster took writes beyond its snapshot of 2026-03-01T10:00")
+
+
+@pytest.mark.parametrize(
+    "facts",
+    [
+        {"alive": replace(BEAT, revision=41)},
+        {"alive": replace(BEAT, index=51)},
+        {"alive": Beat(0)},
+        {"charters": (founding(), founding(2))},
+        {"archive": ArchiveView((LAST, replace(LAST, key="s6", consistent_index=60)))},
+        {"archive": replace(ARCHIVE, condemned={"s6": "it is corrupt"})},
+        {"archive": replace(ARCHIVE, unread={"s6": "access denied"})},
+    ],
+)
+def test_any_sign_of_more_makes_it_writes_that_may_be_lost(facts: dict[str, Any]) -> None:
+    assert said(**facts).startswith("writes after revision 40 (raft index 50) may be lost")
+
+
+def test_the_end_of_a_log_that_nobody_confirmed_is_told_all_the_same() -> None:
+    final = replace(LAST, unsure=2)
+
+    assert said(final, ArchiveView((final,))).endswith("2 entries that are kept were not known to be committed")
