@@ -659,7 +659,7 @@ FOUND = (
     mutant(
         "found: an empty database is stored as the final snapshot",
         "eco/agent/backup.py",
-        "if not left.consistent_index:",
+        "if not head.consistent_index:",
         "if False:",
         "tests/agent/test_agent_backup.py::test_a_learner_that_has_got_no_database_yet_leaves_no_final_one",
     ),
