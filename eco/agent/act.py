@@ -29,6 +29,7 @@ from eco.core.steps import (
     Found,
     Freeze,
     Hold,
+    Lend,
     MoveLeader,
     Promote,
     Release,
@@ -111,6 +112,8 @@ class Actor(Struct, frozen=True):
                 return await self.claiming.release(step, o)
             case Restore():
                 return await self.claiming.restore(step, o)
+            case Lend():
+                return await self.claiming.lend(step, o)
             case Swap():
                 return await self.claiming.swap(step, o)
             case Forfeit():

@@ -14,7 +14,6 @@ another takes over, for ten intervals and an hour at most.
 from __future__ import annotations
 
 import asyncio
-import hashlib
 import logging
 from contextlib import asynccontextmanager
 from dataclasses import dataclass, field
@@ -23,6 +22,7 @@ from typing import TYPE_CHECKING
 from zlib import crc32
 
 from eco.agent.receipts import Receipts
+from eco.agent.restoring import streamed
 from eco.core.agreement import doubted
 from eco.core.instants import instant
 from eco.core.model import DATABASE, Origin, Running
@@ -87,7 +87,6 @@ LOOK = 60.0
 """Seconds that a listing of the store may take."""
 TOLD = 1.0
 """Seconds between two wake-ups of the loop that show how far a snapshot is."""
-BLOCK = 1 << 20
 
 
 def policies(config: SnapshotConfig) -> tuple[Schedule, Retention]:
@@ -598,16 +597,6 @@ async def _at_rest(database: Path) -> tuple[Database, int]:
         return await asyncio.to_thread(lambda: (bolt.read(database), database.stat().st_size))
     except OSError as fault:
         raise Unavailable(f"the database cannot be read: {fault.strerror}") from fault
-
-
-async def streamed(database: Path) -> AsyncGenerator[bytes]:
-    """A database at rest, as etcd would stream it: the hash at the end."""
-    digest = hashlib.sha256()
-    with database.open("rb") as file:
-        while block := await asyncio.to_thread(file.read, BLOCK):
-            digest.update(block)
-            yield block
-    yield digest.digest()
 
 
 def _status(view: View) -> MemberStatus:

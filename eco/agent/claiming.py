@@ -8,6 +8,7 @@ whose reply was lost is settled there, by nonce and token.
 from __future__ import annotations
 
 import logging
+from functools import partial
 from typing import TYPE_CHECKING
 
 from msgspec import Struct
@@ -43,7 +44,7 @@ if TYPE_CHECKING:
 
     from eco.agent.world import World
     from eco.core.model import Disk, Observation
-    from eco.core.steps import Burn, Forfeit, Found, Freeze, Release, Restore, Swap
+    from eco.core.steps import Burn, Forfeit, Found, Freeze, Lend, Release, Restore, Swap
 
 log = logging.getLogger(__name__)
 
@@ -111,7 +112,7 @@ class Claiming(Struct, frozen=True):
             try:
                 self.world.data.stamp("restore.stamp", replace(_without_side(disk.stamp), side=side))
             except Unavailable as trouble:
-                self.world.restoring.fail(side, trouble)
+                self.world.restoring.fail(side.number, side.source, trouble)
                 raise
         source = self._place(step.source, disk) if isinstance(step.source, DataSet) else step.source
         view = view_of(o)
@@ -119,8 +120,23 @@ class Claiming(Struct, frozen=True):
         spares = preceding(view, step.source) if isinstance(step.source, DataSet) else ()
         wary = Holding.DAMAGED in {view.holding, *(report.holding for report in view.reports.values())}
         wary |= isinstance(source, Snapshot) and self._of_another_etcd(source)
-        await self.world.restoring.begin(Job(side, source, o.me, peer_url, beyond, spares, wary))
+        await self.world.restoring.begin(Job(side, source, o.me, peer_url, beyond, spares, wary, step.lender))
         return f"generation {step.number} is being made ready from {side.source}"
+
+    async def lend(self, step: Lend, o: Observation) -> str:
+        """As it lies there: all that it holds was committed, whereas my log may end in entries that were replaced."""
+        disk, view = seen.disk(o), view_of(o)
+        save = partial(
+            self.world.archive.save,
+            generation=view.generation,
+            cluster_id=disk.cluster_id or disk.stamp.cluster_id,
+            registry_id=disk.stamp.registry_id,
+            by=o.me,
+            etcd_version=str(self.world.binaries.version),
+            members=tuple(sorted({v.name for voters in view.voter_sets for v in voters})),
+        )
+        await self.world.restoring.lend(step.number, view.my_id, save)
+        return "my database is being stored"
 
     def _of_another_etcd(self, snapshot: Snapshot) -> bool:
         """Whether another minor version has written it. etcdutl restores what its etcd then refuses: 3.7's for 3.6."""

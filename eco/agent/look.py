@@ -221,12 +221,13 @@ class Looker:
         return last.answer(writers)
 
     def _writers(self, registry: Sight[RegistryView], peers: dict[str, Sight[Report]]) -> object:
-        """How those are who could add a snapshot. Who has stopped saving, is back empty, or is said to be lost by now
-        may have left one."""
+        """How those are who could add a snapshot. Who has stopped saving, has lent, is back empty, or is said to be
+        lost by now may have left one."""
         reports = (sight.value for sight in peers.values() if isinstance(sight, Known))
         orders = registry.value.orders if isinstance(registry, Known) else ()
         listed = {(instance.name, instance.presence) for instance in self.known}
-        return self.world.care.facts.saving, {(r.incarnation, r.holding, r.saving) for r in reports}, listed, orders
+        others = {(r.incarnation, r.holding, r.saving, r.lends) for r in reports}
+        return self.world.care.facts.saving, others, listed, orders
 
     async def _list(self) -> tuple[float, Sight[ArchiveView]]:
         answer = await _sight(LISTING, restorable, self.world.archive)

@@ -7,12 +7,15 @@ once a charter names it.
 
 The stamp names the side before its first byte, so whoever finds a directory knows whose it is. Killed anywhere, the
 work is begun anew; what was begun is discarded.
+
+A survivor that does not found may have other work here: it stores its database for a log that has lost its own.
 """
 
 from __future__ import annotations
 
 import asyncio
 import errno
+import hashlib
 import logging
 import shutil
 from contextlib import suppress
@@ -29,10 +32,10 @@ from eco.etcd import bolt
 from eco.etcd.durable import explained
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
+    from collections.abc import AsyncGenerator, Awaitable, Callable
     from pathlib import Path
 
-    from eco.core.model import Side
+    from eco.core.model import Id, Side
     from eco.etcd import extract, restore
     from eco.etcd.install import Binaries
     from eco.ports import Archive, DataDirectory
@@ -46,6 +49,7 @@ FIRST_PAUSE, LONGEST_PAUSE = 2.0, 60.0
 """Seconds before what failed may be tried again."""
 SLACK = 128 << 20
 """Bytes that two fresh logs of etcd take."""
+BLOCK = 1 << 20
 FETCHED = "fetched.db"
 TRIAL = "trial"
 """The directory, in a side's, in which a database is tried out."""
@@ -67,6 +71,9 @@ class Tools(Protocol):
 
     async def try_out(self, db: Path, into: Path, job: Job) -> None:
         """See that etcd starts on a database, once restored. One below `into` is used up; nothing is left there."""
+
+    async def own_database(self, member: Path, whose: Id) -> Path:
+        """The database of a data set as it lies there, if every page of it is sound, and it is that member's."""
 
 
 class EtcdTools(Struct, frozen=True):
@@ -116,6 +123,17 @@ class EtcdTools(Struct, frozen=True):
         finally:
             await in_thread("clearing", partial(shutil.rmtree, into, ignore_errors=True))
 
+    async def own_database(self, member: Path, whose: Id) -> Path:
+        """As `Tools.own_database`."""
+        from eco.etcd.copies import in_thread  # noqa: PLC0415 - see above
+
+        db = member / DATABASE
+        with explained(db):
+            told = await in_thread("checking", bolt.check, db) if _size(db) else bolt.Database(revision=1)
+            if not (whose and told.consistent_index) or bolt.is_foreign(db, told, whose):
+                raise Corrupt(f"{db} is empty, or not known to be this member's")
+        return db
+
 
 @dataclass(frozen=True)
 class Job:
@@ -125,7 +143,7 @@ class Job:
     the highest revision that clients may have seen, `spares` are snapshots that a data set's log may go on from,
     should its own database be garbage, None while they are not known. `wary`: etcd has died of somebody's data, which
     may have been made of this very source, or another version has written the snapshot; so nothing is made ready that
-    etcd was not seen to start on.
+    etcd was not seen to start on. `lender` is whose database is asked for where no spare will do.
     """
 
     side: Side
@@ -135,6 +153,11 @@ class Job:
     beyond: int = field(default=0, compare=False)
     spares: tuple[Snapshot, ...] | None = field(default=(), compare=False)
     wary: bool = field(default=False, compare=False)
+    lender: str = field(default="", compare=False)
+
+
+class _BaselessError(Exception):
+    """A log goes on from no database that is at hand, and another may come."""
 
 
 class Restoring:
@@ -164,21 +187,23 @@ class Restoring:
         """Do this job, instead of any other; go on when it is the one under way."""
         if self._work.busy and job == self._job:
             return
+        await self._clear(job.side.number, job.side.source)
+        self._job, self._task = job, asyncio.create_task(self._run(job))
+
+    async def lend(self, number: int, whose: Id, save: Callable[..., Awaitable[Snapshot]]) -> None:
+        """Instead of any job, `save` the database of my member as `Archive.save` does, for the claim `number`."""
+        await self._clear(number, "")
+        self._job, self._task = None, asyncio.create_task(self._lend(whose, save))
+
+    async def _clear(self, number: int, source: str) -> None:
+        """End what is under way, and show other work as begun. What was found out for the same number is kept."""
         await self.end()
-        same = self._work.number == job.side.number
+        same = self._work.number == number
         self._failures = self._failures if same else 0
-        self._job = job
         before = self._work if same else Work()
-        self._work = Work(
-            job.side.number,
-            job.side.source,
-            busy=True,
-            stage="begin",
-            failed=before.failed if before.source == job.side.source else "",
-            hopeless=before.hopeless,
-            gave=before.gave,
-        )
-        self._task = asyncio.create_task(self._run(job))
+        failed = before.failed if before.source == source else ""
+        known = Work(number, source, hopeless=before.hopeless, gave=before.gave, lent=before.lent)
+        self._work = replace(known, busy=True, stage="begin", failed=failed)
 
     async def end(self) -> None:
         """Abandon what is under way, and wait until nothing of it works any more; idempotent."""
@@ -188,12 +213,12 @@ class Restoring:
             await asyncio.wait((self._task,))
             self._work = replace(self._work, busy=False, stage="", fraction=0.0)
 
-    def fail(self, side: Side, trouble: Unavailable | Refused) -> None:
+    def fail(self, number: int, source: str, trouble: Unavailable | Refused) -> None:
         """Note that this could not be made ready, or not even begun: another node may, and I try again later."""
         pause = min(FIRST_PAUSE * 2.0**self._failures, LONGEST_PAUSE)
         self._failures = min(self._failures + 1, 10)
-        work = self._work if self._work.number == side.number else Work(side.number)
-        self._work = replace(work, source=side.source, busy=False, failed=str(trouble), not_before=self._now() + pause)
+        work = self._work if self._work.number == number else Work(number)
+        self._work = replace(work, source=source, busy=False, failed=str(trouble), not_before=self._now() + pause)
 
     async def forget(self) -> None:
         """Abandon what is under way and forget what came of it: its number is decided, or its data is another."""
@@ -216,11 +241,28 @@ class Restoring:
         except Corrupt as fault:
             hopeless = {**self._work.hopeless, job.side.source: str(fault)}
             self._work = replace(self._work, busy=False, hopeless=hopeless)
+        except _BaselessError:
+            self._work = replace(self._work, busy=False, failed="", borrows=job.lender)
         except (Unavailable, Refused) as trouble:
-            self.fail(job.side, trouble)
+            self.fail(job.side.number, job.side.source, trouble)
         else:
             self._failures = 0
             self._work = replace(self._work, busy=False, failed="", stage="ready", fraction=1.0)
+        self._ended()
+
+    async def _lend(self, whose: Id, save: Callable[..., Awaitable[Snapshot]]) -> None:
+        try:
+            db = await self._tools.own_database(self._data.place(MEMBER) / "member", whose)
+            size = max(_size(db), 1)
+            stored = await save(streamed(db), progress=lambda came: self._tell("store", came / size))
+        except (Unavailable, Refused) as trouble:
+            self.fail(self._work.number, "", trouble)
+        except Corrupt as fault:
+            _logger.warning("My database is of no use to another log: %s", fault, extra={"event": "snapshot.failed"})
+            self._work = replace(self._work, busy=False, failed="", lent=True)
+        else:
+            _logger.info("My database is stored: %s.", stored.key, extra={"event": "snapshot.done", "key": stored.key})
+            self._work = replace(self._work, busy=False, failed="", lent=True)
         self._ended()
 
     async def _make(self, job: Job) -> None:
@@ -288,13 +330,13 @@ class Restoring:
             if broken and (spared := await self._spared(job, member, place)):
                 return spared
             raise
-        if own.kept_index >= own.last_index or job.spares == ():
+        if own.kept_index >= own.last_index or (job.spares == () and not job.lender):
             return own
         # A spare is tried in the same place, for the disk need not have room for two: what came before is gone then.
         return await self._spared(job, member, place) or await self._sound(job, member, place)
 
     async def _spared(self, job: Job, member: Path, place: Path) -> extract.Extracted | None:
-        """The whole log, gone on from the best snapshot that it does go on from."""
+        """The whole log, gone on from the best snapshot that it does go on from; None where none is, or will come."""
         if job.spares is None:
             raise Unavailable("its log does not go on from its database, and the snapshots are not known yet")
         for snapshot in job.spares:
@@ -304,6 +346,8 @@ class Restoring:
                 _logger.warning("%s does not go on from %s: %s", member, snapshot.key, fault)
             with explained(place):
                 (place / FETCHED).unlink(missing_ok=True)
+        if job.lender:
+            raise _BaselessError
         return None
 
     async def _sound(self, job: Job, member: Path, place: Path, spare: Path | None = None) -> extract.Extracted:
@@ -334,6 +378,16 @@ class Restoring:
 
     def _tell(self, stage: str, fraction: float) -> None:
         self._work = replace(self._work, stage=stage, fraction=round(min(max(fraction, 0.0), 1.0), 3))
+
+
+async def streamed(database: Path) -> AsyncGenerator[bytes]:
+    """A database at rest, as etcd would stream it: the hash at the end. Raises `Unavailable`."""
+    digest = hashlib.sha256()
+    with explained(database), database.open("rb") as file:
+        while block := await asyncio.to_thread(file.read, BLOCK):
+            digest.update(block)
+            yield block
+    yield digest.digest()
 
 
 def _size(path: Path) -> int:

@@ -25,6 +25,7 @@ from eco.core.steps import (
     Found,
     Freeze,
     Hold,
+    Lend,
     MoveLeader,
     Promote,
     Release,
@@ -335,7 +336,7 @@ TABLE: tuple[Row, ...] = (
         situation.frozen,
         _frozen,
         "keeps its data as it is until its number is decided; with the best data, founds the next generation from it",
-        (Release, Adopt, Burn, Freeze, Restore, Found),
+        (Release, Adopt, Burn, Freeze, Lend, Restore, Found),
         "registry, peers, provider",
     ),
     Row(

@@ -530,6 +530,7 @@ class Work(Struct, frozen=True):
     `stage` and `fraction` (0 to 1) say how far it is while `busy`; `failed` why it ended without success and
     `not_before` when it may be tried again; `hopeless` names the sources (places, keys) that gave nothing and never
     will. `gave` has the term and index of the last entry that came of a data set, where its log promised more.
+    `borrows` is whose database the source awaits; `lent` says that mine is in the store by now, or of no use.
     """
 
     number: int = 0
@@ -541,6 +542,8 @@ class Work(Struct, frozen=True):
     not_before: float = 0.0
     hopeless: Mapping[str, str] = field(default_factory=dict)
     gave: Mapping[str, tuple[int, int]] = field(default_factory=dict)
+    borrows: str = ""
+    lent: bool = False
 
 
 # ---------------------------------------------------------------- etcd
@@ -804,6 +807,10 @@ class Report(Struct, frozen=True):
     """What peers that are silent have told it that they hold, in this outage."""
     last_learners: tuple[str, ...] = ()
     """Who was a learner when it last saw a quorum serve."""
+    borrows: str = ""
+    """Whose database its log awaits, which goes on neither from its own nor from a snapshot."""
+    lends: bool = False
+    """It would store its frozen database for such a log, and has not done so yet."""
 
 
 # ---------------------------------------------------------------- the whole

@@ -46,7 +46,7 @@ if TYPE_CHECKING:
     from eco.core.decision import Memory
     from eco.core.model import RegistryView, Side
     from eco.core.policy import Policy
-    from eco.core.steps import Burn, Found, Freeze, Release, Restore, Swap
+    from eco.core.steps import Burn, Found, Freeze, Lend, Release, Restore, Swap
 
 
 def emptiness(view: View, founders: tuple[Voter, ...]) -> str:
@@ -147,6 +147,11 @@ def restore(step: Restore, view: View) -> str:
         return "I1: the data set lies on another node"
     unfrozen = step.source.place == MEMBER and not (view.pledged or view.spoiled)
     return "I1: the data set is not frozen" if unfrozen else ""
+
+
+def lend(step: Lend, view: View) -> str:
+    """A database is read while nothing can write to it: until the number is released, which ends the reading."""
+    return "" if view.pledged and step.number == view.next_number else "I7: my data is not frozen for this number"
 
 
 def swap(step: Swap | Forfeit, view: View) -> str:

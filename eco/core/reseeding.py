@@ -17,7 +17,7 @@ from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
 
-from eco.core.claims import UNLISTED, electing, obstacle_to_claim, obstacle_to_source
+from eco.core.claims import UNLISTED, electing, leaderless, obstacle_to_claim, obstacle_to_source
 from eco.core.instants import instant
 from eco.core.model import (
     MEMBER,
@@ -37,7 +37,7 @@ from eco.core.model import (
 )
 from eco.core.seeding import listed, obstacle_to_birth
 from eco.core.sight import Unknown
-from eco.core.steps import Adopt, Burn, Forfeit, Found, Freeze, Hold, Release, Restore, Step, Swap
+from eco.core.steps import Adopt, Burn, Forfeit, Found, Freeze, Hold, Lend, Release, Restore, Step, Swap
 from eco.core.survivors import (
     archive_of,
     best,
@@ -46,6 +46,7 @@ from eco.core.survivors import (
     data_sets,
     described,
     falls_short,
+    lender,
     no_source,
     ordered,
     reference,
@@ -156,7 +157,21 @@ def frozen(view: View, memory: Memory, policy: Policy) -> Step:
         return burn
     if not breach(view, frozenset(pledge.lost)) and not view.orders:
         return Burn(pledge.number, "no voter set is broken any more: burn the number that I am frozen for")
-    return claim(view, memory, policy)
+    return _lend(view) or claim(view, memory, policy)
+
+
+def _lend(view: View) -> Step | None:
+    """A log that has lost its database goes on from any other of its generation that it reaches back to (Raft 5.3)."""
+    asking = sorted(name for name, report in view.reports.items() if report.borrows == view.o.me)
+    if not asking or not view.lends:
+        return None
+    work, why = view.o.work, f"the log of {listed(asking)} needs a database to go on from"
+    if work.number == view.next_number and not work.source:
+        if work.busy:
+            return Hold(f"{why}: storing mine, {work.fraction:.0%}")
+        if work.not_before > view.o.now:
+            return Hold(f"{why}, and mine could not be stored: {work.failed}; next try soon")
+    return Lend(view.next_number, f"{why}: store mine as a snapshot")
 
 
 def outlived(view: View, memory: Memory) -> Burn | None:
@@ -186,7 +201,25 @@ def claim(view: View, memory: Memory, policy: Policy) -> Step:
     if turn != view.o.me:
         but = f"; {UNLISTED}" if view.presence(turn) is None else ""
         return Hold(f"{why}; {turn} founds generation {view.next_number} from {described(source)}{but}")
-    return make_ready(view, source, why, bump=not complete(view, memory) or isinstance(source, Snapshot))
+    step = make_ready(view, source, why, bump=not complete(view, memory) or isinstance(source, Snapshot))
+    return _borrowing(view, step, memory, policy) if isinstance(step, Restore) else step
+
+
+def _borrowing(view: View, step: Restore, memory: Memory, policy: Policy) -> Step:
+    """No log is given up while another survivor has a database that it may go on from. That one may fail to store it:
+    `recovery: available` goes on without it in the end."""
+    name, work = lender(view, step.source) if isinstance(step.source, DataSet) else "", view.o.work
+    if not name:
+        return step
+    report = view.reports[name]
+    hindered = report.unable or ("it is paused" if report.paused else "")
+    if hindered and not policy.recovery_waits and leaderless(view, memory) >= policy.recovery_patience:
+        return step
+    if (work.number, work.source, work.borrows) != (step.number, reference(step.source), name):
+        return replace(step, lender=name)
+    way_out = f"see to that, or give up what this log alone holds: stop eco here, eco recover --lost {view.o.me}"
+    awaited = f"awaiting that of {name} ({hindered}); {way_out}" if hindered else f"awaiting that of {name}"
+    return Hold(f"{described(step.source)} has no database to go on from: {awaited}")
 
 
 def ahead(view: View, memory: Memory, policy: Policy) -> Step | None:

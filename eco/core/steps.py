@@ -58,11 +58,20 @@ class Release(Struct, frozen=True):
 
 class Restore(Struct, frozen=True):
     """Begin to make `eco/next/<number>/` ready from `source`, beside the loop: extract a data set or fetch a
-    snapshot, restore it as a one-member cluster of mine, verify. `bump`: raise the revisions, mark them compacted."""
+    snapshot, restore it as a one-member cluster of mine, verify. `bump`: raise the revisions, mark them compacted.
+    `lender` is whose database to ask for, before a log is given up for want of one."""
 
     number: int
     source: DataSet | Snapshot
     bump: bool
+    because: str
+    lender: str = ""
+
+
+class Lend(Struct, frozen=True):
+    """Begin to store my database, which is frozen for `number`, as a snapshot: a longer log has lost its own."""
+
+    number: int
     because: str
 
 
@@ -213,6 +222,7 @@ Step: TypeAlias = (
     | Burn
     | Release
     | Restore
+    | Lend
     | Swap
     | Forfeit
     | Start

@@ -320,6 +320,16 @@ def preceding(view: View, log: DataSet) -> tuple[Snapshot, ...] | None:
     return tuple(reversed([s for s in ours if not beyond(s, log)][-SPARES:]))
 
 
+def lender(view: View, log: DataSet) -> str:
+    """The other survivor that has most of a log's generation, more than the store, and has not yet stored its database;
+    "" where there is none."""
+    spares = preceding(view, log) or ()
+    willing = {name for name, report in view.reports.items() if report.lends and report.frozen == view.next_number}
+    theirs = [s for s in data_sets(view) if s.holder in willing and (s.place, s.generation) == (MEMBER, log.generation)]
+    further = [s for s in theirs if all(beyond(s, spare) for spare in spares)]
+    return max(further, key=_last).holder if further else ""
+
+
 def highest_revision(view: View, number: int = 0, span: int = 0) -> int:
     """The highest key-value revision that anything tells of, in whatever generation: clients may have seen it. A
     recovery that starts below it would have watches wait in silence instead of being told (I8).

@@ -25,6 +25,7 @@ from eco.core.steps import (
     Found,
     Freeze,
     Hold,
+    Lend,
     MoveLeader,
     Promote,
     Release,
@@ -65,6 +66,8 @@ def vet(step: Step, view: View, memory: Memory, policy: Policy) -> str:  # noqa:
             return proof.release(step, view)
         case Restore():
             return proof.restore(step, view)
+        case Lend():
+            return proof.lend(step, view)
         case Swap() | Forfeit():
             return proof.swap(step, view)
         case Start():

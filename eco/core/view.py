@@ -694,6 +694,12 @@ class View:
         stopped = isinstance(self.o.process, Stopped)
         return pledge is not None and stopped and self.binds(pledge.number, self.generation)
 
+    @property
+    def lends(self) -> bool:
+        """I have pledged my data, and its database was not yet stored for that number."""
+        pledge, work = self.disk.stamp.pledge if self.disk else None, self.o.work
+        return pledge is not None and not (work.lent and work.number == pledge.number)
+
     def alive(self, voter: Voter) -> bool:
         """Whether this voter's etcd is seen to run."""
         return self.evidence(voter) is Evidence.ALIVE

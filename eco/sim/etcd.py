@@ -117,6 +117,8 @@ class Files:
     rotten: bool = False
     baseless: bool = False
     """It is the database alone that is rotten: with another one its log can be applied."""
+    begins: int = 0
+    """The raft index that such another one must have come to: the log lacks what was before."""
     garbled: bool = False
     """Its database holds the whole log, and a record that etcd dies of: so does whatever is made of it."""
     altered: bool = False

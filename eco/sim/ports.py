@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, Any, ClassVar, NoReturn
 
 from eco.agent.alarms import NOSPACE
 from eco.core.model import (
+    DATABASE,
     Exit,
     Group,
     Instance,
@@ -452,7 +453,7 @@ class StageTools(Port):
         progress("copy", 0.5)
         await asyncio.sleep(self._stage.rng.uniform(0.3, 6.0))
         self._machine.alive()
-        if files is None or files.log is None or (files.rotten and not (files.baseless and spare)):
+        if files is None or files.log is None or (files.rotten and not self._goes_on(files, spare)):
             raise Corrupt("nothing can be read of it")
         log, dropped, because = files.log, None, ""
         if files.torn and log.before is not None:
@@ -489,6 +490,18 @@ class StageTools(Port):
         shutil.rmtree(into, ignore_errors=True)
         if kills:
             raise Corrupt("etcd dies of one of its records")
+
+    async def own_database(self, member: Path, whose: str) -> Path:
+        """As `Tools.own_database`."""
+        del member, whose
+        files = self._machine.volume.files
+        if files is None or files.rotten or files.applied is None:
+            raise Corrupt("nothing can be read of it")
+        return self._machine.left_behind() / DATABASE
+
+    def _goes_on(self, files: Files, spare: Path | None) -> bool:
+        base = self._stage.entries.get(spare.read_bytes()) if spare and files.baseless else None
+        return base is not None and base.index >= files.begins
 
     def _kills(self, db: Path) -> bool:
         return db.read_bytes() in self._garbled

@@ -312,6 +312,8 @@ def _report(o: Observation, d: Decision, holding: Holding, *, volume: str, waiti
         judges=o.upkeep.judges,
         quota=view.quota,
         known_at=view.known_at,
+        borrows=work.borrows,
+        lends=view.lends,
     )
 
 

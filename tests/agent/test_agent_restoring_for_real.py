@@ -15,6 +15,7 @@ from msgspec.structs import replace
 from eco.agent.restoring import EtcdTools, Job, Restoring
 from eco.clock import now
 from eco.core.model import MEMBER, Data, Origin, Side, Stamp
+from eco.errors import Corrupt
 from eco.etcd import bolt, wal
 from eco.etcd.client import EtcdClient
 from eco.etcd.datadir import EtcdDirectory
@@ -260,3 +261,28 @@ async def test_work_that_is_abandoned_leaves_no_etcd_behind(
 def processes() -> list[str]:
     """The command lines of all processes."""
     return subprocess.run(["ps", "-Ao", "args"], check=True, capture_output=True, text=True).stdout.splitlines()
+
+
+async def test_a_database_is_lent_only_where_it_is_sound_and_the_members_own(
+    etcd_binaries: Binaries, addresses: Addresses, tmp_path: Path
+) -> None:
+    (server,), client, stored = founders(etcd_binaries.etcd, addresses.several(1), tmp_path), EtcdClient(), Stored()
+    member, tools = server.directory / "member", EtcdTools(etcd_binaries, 1000)
+    database = member / "snap" / "db"
+    async with serving([server], client):
+        await stored.put(server, "early")
+        await wait_until(lambda: b"early" in database.read_bytes(), 10, "it is in the database")
+        whose = (await client.status(server.urls)).member_id
+    await stored.close()
+
+    assert await tools.own_database(member, whose) == database
+    for another in ("", "1234"):
+        with pytest.raises(Corrupt, match="not known to be this member's"):
+            await tools.own_database(member, another)
+    for content in (b"\xff" * 8192 + database.read_bytes()[8192:], b""):
+        database.write_bytes(content)
+        with pytest.raises(Corrupt):
+            await tools.own_database(member, whose)
+    database.unlink()
+    with pytest.raises(Corrupt):
+        await tools.own_database(member, whose)

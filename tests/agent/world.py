@@ -26,7 +26,7 @@ from eco.core import model as m
 from eco.core.policy import Policy
 from eco.core.quorum import has_quorum
 from eco.core.view import View
-from eco.errors import Refused, Unavailable
+from eco.errors import Corrupt, Refused, Unavailable
 from eco.etcd import extract, ids, restore, wal
 from eco.etcd.datadir import EtcdDirectory
 from eco.etcd.flags import EtcdSettings
@@ -586,6 +586,9 @@ class Tools:
 
     async def try_out(self, db: Path, into: Path, job: Job) -> None:
         """Every database starts."""
+
+    async def own_database(self, member: Path, whose: str) -> Path:
+        raise Corrupt(f"{member} has no database of {whose}")
 
     async def restore(self, db: Path, into: Path, job: Job, *, lossy: bool, progress: Progress) -> restore.Restored:
         self._site.effects.append("tools.restore")

@@ -16,7 +16,7 @@ import pytest
 import yaml
 from rich.console import Console
 
-from eco.agent.backup import streamed
+from eco.agent.restoring import streamed
 from eco.cli.snapshot.choosing import name_of
 from eco.cli.snapshot.listing import table
 from eco.core.model import Origin, Voter

@@ -45,6 +45,12 @@ def survivor() -> Observation:
     return frozen(_lost(Lies.MINE))
 
 
+def asked_to_lend(o: Observation) -> Observation:
+    """Every peer that reports awaits my database."""
+    asking = {n: Known(replace(s.value, borrows=o.me)) for n, s in o.peers.items() if isinstance(s, Known)}
+    return replace(o, peers={**o.peers, **asking})
+
+
 def bystander() -> Observation:
     """I am empty, too; there is a snapshot."""
     archive = ArchiveView((SNAPSHOT,))

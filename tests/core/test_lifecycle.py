@@ -22,6 +22,7 @@ from eco.core.view import View
 from tests.core.aftermath import (
     FROM_SNAPSHOT,
     SNAPSHOT,
+    asked_to_lend,
     bereft,
     broken,
     burnt,
@@ -124,6 +125,7 @@ RECOVERING = (
     *(before for before, *_ in RECOVERIES),
     survivor(),
     running(survivor()),
+    asked_to_lend(survivor()),
     returned(survivor()),
     bystander(),
     bereft(),

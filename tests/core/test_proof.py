@@ -32,7 +32,7 @@ from eco.core.model import (
     Work,
 )
 from eco.core.sight import Known, Unknown
-from eco.core.steps import Burn, Forfeit, Found, Freeze, Release, Restore, Step, Swap
+from eco.core.steps import Burn, Forfeit, Found, Freeze, Lend, Release, Restore, Step, Swap
 from eco.core.vetting import vet
 from eco.core.view import View
 from tests.core.scenes import (
@@ -131,6 +131,7 @@ beaten = alone(ready(), charters=THEIRS)
 restore = Restore(NEXT, MINE, bump=True, because="")
 fetch = replace(restore, source=SNAPSHOT)
 damaged = alone(ready(restored=None), charters=OURS)
+lend = Lend(NEXT, "")
 swap = Swap(NEXT, "")
 won = alone(ready(), charters=OURS)
 halfway = alone(bare(side=replace(SIDE, swapping=True), restored=WHOLE), charters=OURS)
@@ -158,6 +159,7 @@ RIGHT: Final[tuple[tuple[str, Step, Observation], ...]] = (
         alone(mine(pledge=2), charters=(founding(), burnt(2)), process=RUNNING),
     ),
     ("I am frozen for it", burn, frozen),
+    ("my data is frozen", lend, frozen),
     ("I lead, and the order is void", burn, leading),
     ("it was burnt", release, freed),
     ("another founded it", release, beaten),
@@ -248,6 +250,12 @@ RESTORES: Final[tuple[Wrong, ...]] = (
     ("I1: the data set lies", "b's log", replace(restore, source=replace(MINE, holder="b")), frozen),
     ("I1: the data set is", "not frozen", restore, alone(mine())),
     ("I1: the data set is", "frozen for another number", restore, alone(mine(pledge=3))),
+)
+
+LENDS: Final[tuple[Wrong, ...]] = (
+    ("I7", "not frozen", lend, alone(mine())),
+    ("I7", "etcd runs", lend, replace(frozen, process=RUNNING)),
+    ("I7", "another number", Lend(3, ""), frozen),
 )
 
 SWAPS: Final[tuple[Wrong, ...]] = (
@@ -401,7 +409,7 @@ FOUNDS: Final[tuple[Wrong, ...]] = (
     ("I3: b was not seen", "a revival in a store of my own", found, booked(revived, greetings={"wa": "nwa"})),
 )
 
-WRONG: Final = (*FREEZES, *BURNS, *RELEASES, *RESTORES, *SWAPS, *FORFEITS, *FOUNDS)
+WRONG: Final = (*FREEZES, *BURNS, *RELEASES, *RESTORES, *LENDS, *SWAPS, *FORFEITS, *FOUNDS)
 
 
 @pytest.mark.parametrize(

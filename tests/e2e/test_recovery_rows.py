@@ -28,6 +28,7 @@ from tests.e2e.recovery import (
     replaced,
     revive,
     snapshots,
+    spoil_snapshot,
     spoil_the_database,
 )
 
@@ -94,6 +95,28 @@ def test_of_two_survivors_the_one_with_the_longer_log_is_taken_row39(new_fleet: 
     charter = recovered(fleet, since, 2)
     assert charter["by"] == "e"
     check_loss(fleet, charter, cluster)
+
+
+def test_the_longest_log_goes_on_from_another_survivors_database_row11(new_fleet: Callable[..., Fleet]) -> None:
+    fleet = new_fleet(extra=QUICK).born()
+    fleet.expect_panics("panic|fatal|goroutine")
+    cluster = newest(fleet)[1]
+    lead(fleet, fleet["a"])
+    eventually(lambda: snapshots(fleet), 30, "the first snapshot", explain=fleet.picture)
+    fleet.ledger.flowing()
+    power_off([fleet["b"]])
+    fleet.ledger.flowing()
+
+    since = power_off([fleet["a"], fleet["c"]])
+    destroy([fleet["c"]])
+    spoil_the_database(fleet["a"])
+    for snapshot in snapshots(fleet):
+        spoil_snapshot(snapshot)
+    fleet.start()
+
+    charter = recovered(fleet, since, 2, within=SERVICE + FREEZES)
+    assert charter["by"] == "a"
+    check_no_loss(fleet, charter, cluster)
 
 
 def test_all_nodes_that_come_back_with_other_addresses_lose_nothing_row41(new_fleet: Callable[..., Fleet]) -> None:

@@ -166,8 +166,8 @@ FOUND = (
     mutant(
         "found: a listing outlives a silent machine",
         "eco/agent/look.py",
-        "}, listed, orders",
-        "}, orders",
+        "others, listed, orders",
+        "others, orders",
         f"{NEWEST}a_slow_listing_does_not_pass_over_the_last_snapshot_of_a_silent_machine",
     ),
     mutant(
@@ -652,7 +652,7 @@ FOUND = (
     mutant(
         "found: a log is dropped for an old database of its own",
         "eco/agent/restoring.py",
-        "if own.kept_index >= own.last_index or job.spares == ():",
+        "if own.kept_index >= own.last_index or (job.spares == () and not job.lender):",
         "if True:",
         "tests/agent/test_agent_restoring_for_real.py::test_a_log_whose_database_is_too_old_or_unreadable_goes_on_from_a_snapshot",
     ),
@@ -1176,5 +1176,19 @@ FOUND = (
         " and not self.unswapped(voter)",
         "",
         "tests/sim/test_traces_of_recoveries.py::test_a_founder_that_is_stuck_in_its_swap_is_not_frozen_for_the_next_number",
+    ),
+    mutant(
+        "found: no database is borrowed",
+        "eco/agent/restoring.py",
+        "        if job.lender:\n",
+        "        if False:\n",
+        "tests/sim/test_lent_databases.py::test_nothing_is_lost_however_slow_the_store_is",
+    ),
+    mutant(
+        "found: a lent database is not listed before the log is tried again",
+        "eco/agent/look.py",
+        "r.saving, r.lends)",
+        "r.saving)",
+        "tests/sim/test_lent_databases.py::test_nothing_is_lost_however_slow_the_store_is",
     ),
 )
