@@ -29,7 +29,7 @@ from msgspec.structs import replace
 from eco.core.model import DATABASE, MEMBER, Restored, Snapshot, Work
 from eco.errors import Corrupt, Refused, Unavailable
 from eco.etcd import bolt
-from eco.etcd.durable import explained
+from eco.etcd.durable import exists, explained
 
 if TYPE_CHECKING:
     from collections.abc import AsyncGenerator, Awaitable, Callable
@@ -129,7 +129,9 @@ class EtcdTools(Struct, frozen=True):
 
         db = member / DATABASE
         with explained(db):
-            told = await in_thread("checking", bolt.check, db) if _size(db) else bolt.Database(revision=1)
+            if not exists(db):
+                raise Corrupt(f"there is no {db}")
+            told = await in_thread("checking", bolt.check, db)
             if not (whose and told.consistent_index) or bolt.is_foreign(db, told, whose):
                 raise Corrupt(f"{db} is empty, or not known to be this member's")
         return db
@@ -154,10 +156,6 @@ class Job:
     spares: tuple[Snapshot, ...] | None = field(default=(), compare=False)
     wary: bool = field(default=False, compare=False)
     lender: str = field(default="", compare=False)
-
-
-class _BaselessError(Exception):
-    """A log goes on from no database that is at hand, and another may come."""
 
 
 class Restoring:
@@ -241,8 +239,6 @@ class Restoring:
         except Corrupt as fault:
             hopeless = {**self._work.hopeless, job.side.source: str(fault)}
             self._work = replace(self._work, busy=False, hopeless=hopeless)
-        except _BaselessError:
-            self._work = replace(self._work, busy=False, failed="", borrows=job.lender)
         except (Unavailable, Refused) as trouble:
             self.fail(job.side.number, job.side.source, trouble)
         else:
@@ -323,20 +319,26 @@ class Restoring:
     async def _extracted(self, job: Job, member: Path, place: Path) -> extract.Extracted:
         """What a data set amounts to. Where its database is garbage, too old, or on a sector that cannot be read, its
         log goes on from a snapshot."""
+        from eco.etcd.extract import How  # noqa: PLC0415 - as the tools
+
         try:
             own = await self._sound(job, member, place)
         except (Corrupt, Unavailable) as fault:
             broken = isinstance(fault, Corrupt) or getattr(fault.__cause__, "errno", 0) == errno.EIO
-            if broken and (spared := await self._spared(job, member, place)):
+            if broken and (spared := await self._spared(job, member, place, job.lender)):
                 return spared
             raise
-        if own.kept_index >= own.last_index or (job.spares == () and not job.lender):
+        lender = job.lender if own.how is How.RAW else ""  # else the log has gone on, up to an entry that etcd dies of
+        if own.kept_index >= own.last_index or (job.spares == () and not lender):
             return own
         # A spare is tried in the same place, for the disk need not have room for two: what came before is gone then.
-        return await self._spared(job, member, place) or await self._sound(job, member, place)
+        return await self._spared(job, member, place, lender) or await self._sound(job, member, place)
 
-    async def _spared(self, job: Job, member: Path, place: Path) -> extract.Extracted | None:
-        """The whole log, gone on from the best snapshot that it does go on from; None where none is, or will come."""
+    async def _spared(self, job: Job, member: Path, place: Path, lender: str) -> extract.Extracted | None:
+        """The whole log, gone on from the best snapshot that it does go on from; None where there is none.
+
+        Raises `Unavailable` instead while a `lender` has yet to store one.
+        """
         if job.spares is None:
             raise Unavailable("its log does not go on from its database, and the snapshots are not known yet")
         for snapshot in job.spares:
@@ -346,8 +348,11 @@ class Restoring:
                 _logger.warning("%s does not go on from %s: %s", member, snapshot.key, fault)
             with explained(place):
                 (place / FETCHED).unlink(missing_ok=True)
-        if job.lender:
-            raise _BaselessError
+        if lender:
+            self._work = replace(self._work, borrows=lender)
+            raise Unavailable(
+                f"its log needs another database than its own or a snapshot: that of {lender} is asked for"
+            )
         return None
 
     async def _sound(self, job: Job, member: Path, place: Path, spare: Path | None = None) -> extract.Extracted:

@@ -187,7 +187,7 @@ class SnapshotConfig:
     """The plug-in: file, or an installed one."""
     interval: float = key(Duration("m", 0.0), 30 * MINUTE)
     """Seconds between two snapshots, at most; what the loss of every disk may cost. 0: none are taken but those that
-    people ask for."""
+    people ask for, or a recovery needs."""
     cron: str = key(Cron(), "")
     """When snapshots are taken, instead of interval: minute, hour, day of the month, month, day of the week, in
     UTC."""

@@ -545,6 +545,11 @@ class Work(Struct, frozen=True):
     borrows: str = ""
     lent: bool = False
 
+    @property
+    def is_lending(self) -> bool:
+        """Nothing is made ready, of any source: my database is stored for another's log."""
+        return self.number != 0 and not self.source
+
 
 # ---------------------------------------------------------------- etcd
 
@@ -811,6 +816,11 @@ class Report(Struct, frozen=True):
     """Whose database its log awaits, which goes on neither from its own nor from a snapshot."""
     lends: bool = False
     """It would store its frozen database for such a log, and has not done so yet."""
+
+    @property
+    def hindrance(self) -> str:
+        """What keeps it from its part in a recovery; "" when nothing does."""
+        return self.unable or ("it is paused" if self.paused else "")
 
 
 # ---------------------------------------------------------------- the whole

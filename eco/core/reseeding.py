@@ -17,7 +17,7 @@ from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
 
-from eco.core.claims import UNLISTED, electing, leaderless, obstacle_to_claim, obstacle_to_source
+from eco.core.claims import UNLISTED, electing, obstacle_to_claim, obstacle_to_source
 from eco.core.instants import instant
 from eco.core.model import (
     MEMBER,
@@ -166,7 +166,7 @@ def _lend(view: View) -> Step | None:
     if not asking or not view.lends:
         return None
     work, why = view.o.work, f"the log of {listed(asking)} needs a database to go on from"
-    if work.number == view.next_number and not work.source:
+    if work.number == view.next_number and work.is_lending:
         if work.busy:
             return Hold(f"{why}: storing mine, {work.fraction:.0%}")
         if work.not_before > view.o.now:
@@ -202,24 +202,19 @@ def claim(view: View, memory: Memory, policy: Policy) -> Step:
         but = f"; {UNLISTED}" if view.presence(turn) is None else ""
         return Hold(f"{why}; {turn} founds generation {view.next_number} from {described(source)}{but}")
     step = make_ready(view, source, why, bump=not complete(view, memory) or isinstance(source, Snapshot))
-    return _borrowing(view, step, memory, policy) if isinstance(step, Restore) else step
+    return _borrowing(view, step) if isinstance(step, Restore) else step
 
 
-def _borrowing(view: View, step: Restore, memory: Memory, policy: Policy) -> Step:
-    """No log is given up while another survivor has a database that it may go on from. That one may fail to store it:
-    `recovery: available` goes on without it in the end."""
-    name, work = lender(view, step.source) if isinstance(step.source, DataSet) else "", view.o.work
-    if not name:
-        return step
-    report = view.reports[name]
-    hindered = report.unable or ("it is paused" if report.paused else "")
-    if hindered and not policy.recovery_waits and leaderless(view, memory) >= policy.recovery_patience:
-        return step
-    if (work.number, work.source, work.borrows) != (step.number, reference(step.source), name):
+def _borrowing(view: View, step: Restore) -> Step:
+    """No log is given up while another survivor has a database that it may go on from: the one that would found."""
+    name = lender(view, step.source) if isinstance(step.source, DataSet) else ""
+    work = view.o.work
+    if not name or (work.number, work.source, work.borrows) != (step.number, reference(step.source), name):
         return replace(step, lender=name)
-    way_out = f"see to that, or give up what this log alone holds: stop eco here, eco recover --lost {view.o.me}"
-    awaited = f"awaiting that of {name} ({hindered}); {way_out}" if hindered else f"awaiting that of {name}"
-    return Hold(f"{described(step.source)} has no database to go on from: {awaited}")
+    way_out = f"see to that, or give up what only this node holds: stop eco here, eco recover --lost {view.o.me}"
+    hindrance = view.reports[name].hindrance
+    awaited = f"awaiting that of {name} ({hindrance}); {way_out}" if hindrance else f"awaiting that of {name}"
+    return Hold(f"{described(step.source)} goes on neither from a snapshot nor from its own database: {awaited}")
 
 
 def ahead(view: View, memory: Memory, policy: Policy) -> Step | None:
@@ -360,9 +355,14 @@ def _beaten(view: View, restored: Restored) -> int:
 
 
 def age(view: View, source: Snapshot) -> float | None:
-    """Seconds between the snapshot and the last moment at which its cluster may have served."""
-    seen, taken = instant(view.registry.alive.at if view.registry else ""), instant(source.taken_at)
-    return None if seen is None or taken is None else max(0.0, seen - taken) + UNHEARD
+    """Seconds between the snapshot and the last moment at which its cluster may have served. None where no time tells:
+    nor does that of one which was taken afterwards, of a member that had fallen behind."""
+    if view.registry is None:
+        return None
+    seen, taken = instant(view.registry.alive.at), instant(source.taken_at)
+    if seen is None or taken is None or (taken > seen and view.beaten(source.generation) > source.consistent_index):
+        return None
+    return max(0.0, seen - taken) + UNHEARD
 
 
 def chartered(view: View) -> Step | None:

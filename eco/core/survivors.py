@@ -321,13 +321,11 @@ def preceding(view: View, log: DataSet) -> tuple[Snapshot, ...] | None:
 
 
 def lender(view: View, log: DataSet) -> str:
-    """The other survivor that has most of a log's generation, more than the store, and has not yet stored its database;
-    "" where there is none."""
-    spares = preceding(view, log) or ()
-    willing = {name for name, report in view.reports.items() if report.lends and report.frozen == view.next_number}
+    """Of the other survivors of a log's generation that have not yet stored their database, the one with most, and last
+    who is hindered; "" where there is none. A snapshot that has more does not excuse one: it may be rotten."""
+    willing = {name: r for name, r in view.reports.items() if r.lends and r.frozen == view.next_number}
     theirs = [s for s in data_sets(view) if s.holder in willing and (s.place, s.generation) == (MEMBER, log.generation)]
-    further = [s for s in theirs if all(beyond(s, spare) for spare in spares)]
-    return max(further, key=_last).holder if further else ""
+    return max(theirs, key=lambda s: (not willing[s.holder].hindrance, _last(s))).holder if theirs else ""
 
 
 def highest_revision(view: View, number: int = 0, span: int = 0) -> int:

@@ -102,9 +102,10 @@ def test_the_longest_log_goes_on_from_another_survivors_database_row11(new_fleet
     fleet.expect_panics("panic|fatal|goroutine")
     cluster = newest(fleet)[1]
     lead(fleet, fleet["a"])
-    eventually(lambda: snapshots(fleet), 30, "the first snapshot", explain=fleet.picture)
     fleet.ledger.flowing()
     power_off([fleet["b"]])
+    fleet.ledger.flowing()
+    fleet["a"].ask("snapshot")
     fleet.ledger.flowing()
 
     since = power_off([fleet["a"], fleet["c"]])

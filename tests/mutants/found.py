@@ -652,7 +652,7 @@ FOUND = (
     mutant(
         "found: a log is dropped for an old database of its own",
         "eco/agent/restoring.py",
-        "if own.kept_index >= own.last_index or (job.spares == () and not job.lender):",
+        "if own.kept_index >= own.last_index or (job.spares == () and not lender):",
         "if True:",
         "tests/agent/test_agent_restoring_for_real.py::test_a_log_whose_database_is_too_old_or_unreadable_goes_on_from_a_snapshot",
     ),
@@ -1180,7 +1180,7 @@ FOUND = (
     mutant(
         "found: no database is borrowed",
         "eco/agent/restoring.py",
-        "        if job.lender:\n",
+        "        if lender:\n",
         "        if False:\n",
         "tests/sim/test_lent_databases.py::test_nothing_is_lost_however_slow_the_store_is",
     ),

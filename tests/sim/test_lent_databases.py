@@ -7,31 +7,33 @@ from typing import TYPE_CHECKING
 import pytest
 
 from eco.sim.stage import Stage, healthy
-from tests.sim.stories import AVAILABLE, LONG, WELL, destroy, followers, founded, leader, told
+from tests.sim.stories import AVAILABLE, INSTANT, LONG, WELL, destroy, followers, founded, frozen, leader, told, wipe
 
 if TYPE_CHECKING:
     from eco.sim.machine import Machine
 
 
-async def bereave(stage: Stage) -> tuple[Machine, Machine]:
-    """Of three voters one is destroyed. Who has all that was acknowledged has no database, and the last one lags."""
+async def bereave(stage: Stage, lag: float = 10) -> tuple[Machine, Machine]:
+    """A minority is destroyed. Who has all that was acknowledged has no database, and the others lag: the one that is
+    given with it least, by so many seconds."""
     await stage.for_seconds(100)
-    longest, (behind, third) = leader(stage), followers(stage)
-    assert longest.volume.files is not None
-    assert longest.volume.files.applied is not None
-    begins = longest.volume.files.applied.index
-    await stage.for_seconds(10)
-    behind.lose_power()
-    await stage.for_seconds(10)
-    longest.lose_power()
-    destroy(stage, third.name)
+    longest, others = leader(stage), followers(stage)
+    lagging, destroyed = others[: len(others) // 2], others[len(others) // 2 :]
     files = longest.volume.files
+    assert files is not None
+    assert files.applied is not None
+    files.begins = files.applied.index
+    for behind in lagging:
+        await stage.for_seconds(10)
+        behind.lose_power()
+    await stage.for_seconds(lag)
+    longest.lose_power()
+    destroy(stage, (machine.name for machine in destroyed))
     files.unstartable = files.rotten = files.baseless = True
-    files.begins = begins
-    stage.provider.desired = 2
-    longest.power_on()
-    behind.power_on()
-    return longest, behind
+    stage.provider.desired = len(stage.machines)
+    for machine in stage.machines.values():
+        machine.power_on()
+    return longest, lagging[-1]
 
 
 def said(machine: Machine) -> str:
@@ -68,26 +70,57 @@ def test_nothing_is_lost_when_one_of_them_reboots_meanwhile(who: int) -> None:
     told("abc", story)
 
 
-def test_a_store_without_room_for_it_is_awaited_and_named() -> None:
+@pytest.mark.parametrize("trouble", ["no space left on device", "the store denies access"])
+def test_who_cannot_store_it_is_awaited_and_says_why(trouble: str) -> None:
     async def story(stage: Stage) -> None:
         longest, behind = await bereave(stage)
         stage.store.upload = 5
         await stage.until(lambda _: "storing mine" in said(behind), WELL, "it is being stored")
 
-        stage.store.full = True
+        if "space" in trouble:
+            stage.store.full = True
+        else:
+            stage.store.denied.add(behind.name)
         await stage.for_seconds(LONG)
-        assert f"awaiting that of {behind.name} (no space left on device)" in said(longest)
-        stage.store.full = False
+        assert f"awaiting that of {behind.name} ({trouble}" in said(longest)
+        stage.store.heal()
 
         await stage.until(founded(2), WELL, "founded")
 
-    told("abc", story)
+    told("abc", story, policy=AVAILABLE)
 
 
-@pytest.mark.parametrize("fault", ["too old", "rotten", "stuck"])
+def test_who_is_paused_is_not_asked_before_another() -> None:
+    async def story(stage: Stage) -> None:
+        _, paused = await bereave(stage)
+        await stage.until(frozen(paused), WELL, "frozen", every=INSTANT)
+
+        paused.set_paused(paused=True)
+
+        await stage.until(founded(2), WELL, "founded")
+
+    told("abcde", story)
+
+
+def test_a_lent_database_does_not_pass_for_a_recent_one() -> None:
+    async def story(stage: Stage) -> None:
+        longest, behind = await bereave(stage, lag=600)
+        assert longest.volume.files is not None
+        longest.volume.files.begins = 1 << 30
+        await stage.until(lambda _: len(stage.judge.stored) > 1, WELL, "it counts", every=INSTANT)
+
+        wipe(behind)
+
+        await stage.until(founded(2), WELL, "founded")
+        loss = stage.judge.charters[2].loss
+        assert loss is not None
+        assert (loss.seconds, loss.until > loss.index) == (None, True)
+
+    told("abc", story, loses=True)
+
+
+@pytest.mark.parametrize("fault", ["too old", "rotten"])
 def test_where_that_database_is_of_no_use_either_the_loss_is_said(fault: str) -> None:
-    """One that is not stored in the end is waited for under `recovery: safest` only."""
-
     async def story(stage: Stage) -> None:
         longest, behind = await bereave(stage)
         mine, other = longest.volume.files, behind.volume.files
@@ -95,18 +128,12 @@ def test_where_that_database_is_of_no_use_either_the_loss_is_said(fault: str) ->
         assert other is not None
         if fault == "too old":
             mine.begins = 1 << 30
-        elif fault == "rotten":
-            other.unstartable = other.rotten = other.baseless = True
         else:
-            stage.store.upload = 5
-            await stage.until(lambda _: "storing mine" in said(behind), WELL, "it is being stored")
-            stage.store.full = True
-            await stage.until(lambda _: f"{behind.name} founds" in said(longest), WELL, "it is given up")
-            stage.store.full = False
+            other.unstartable = other.rotten = other.baseless = True
 
         await stage.until(founded(2), WELL, "founded")
 
         assert stage.judge.charters[2].by == behind.name
         assert stage.judge.charters[2].loss is not None
 
-    assert told("abc", story, loses=True, policy=AVAILABLE if fault == "stuck" else None).judge.lost
+    assert told("abc", story, loses=True).judge.lost

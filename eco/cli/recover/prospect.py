@@ -120,8 +120,7 @@ def _obstacle(view: View, source: DataSet | Snapshot | None, policy: Policy) -> 
     if isinstance(source, DataSet) and view.presence(source.holder) is None:
         return f"{source.holder} holds the best data; {claims.UNLISTED}"
     holder = view.reports.get(source.holder) if isinstance(source, DataSet) else None
-    trouble = holder and (holder.unable or (holder.borrows and holder.because))
-    return f"{holder.name} holds the best data, and has trouble: {trouble}" if holder and trouble else ""
+    return f"{holder.name} holds the best data, and has trouble: {holder.unable}" if holder and holder.unable else ""
 
 
 def _remembered(view: View) -> Memory:

@@ -84,9 +84,11 @@ def _recovery(page: Page) -> Iterator[tuple[str, str]]:
         yield "Founded by", f"{founding.by} on {founding.at[:10]}: {founding.evidence}"
     if page.pledge:
         yield "Pledged for", f"claim {page.pledge}"
-    if work is not None and work.busy:
+    if work is None or work.is_lending:  # the node's own sentence tells of that
+        return
+    if work.busy:
         yield f"Making {work.number} ready", f"{work.stage} {work.fraction:.0%} of {work.source}"
-    if work is not None and work.failed:
+    if work.failed:
         yield f"Could not make {work.number} ready", work.failed
 
 
