@@ -312,12 +312,14 @@ def _report(o: Observation, d: Decision, holding: Holding, *, volume: str, waiti
         judges=o.upkeep.judges,
         quota=view.quota,
         known_at=view.known_at,
+        borrows=work.borrows,
+        lends=view.lends,
     )
 
 
 def _blind(o: Observation) -> str:
     """Why I could not tell a snapshot to begin from, "" when I could: another node does it then."""
-    sights = (o.group, o.archive)
+    sights = (o.registry, o.group, o.archive)
     return next((s.because for s in sights if isinstance(s, Unknown) and s is not NOT_ASKED), "")
 
 

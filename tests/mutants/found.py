@@ -166,8 +166,8 @@ FOUND = (
     mutant(
         "found: a listing outlives a silent machine",
         "eco/agent/look.py",
-        "}, listed, orders",
-        "}, orders",
+        "others, listed, orders",
+        "others, orders",
         f"{NEWEST}a_slow_listing_does_not_pass_over_the_last_snapshot_of_a_silent_machine",
     ),
     mutant(
@@ -652,7 +652,7 @@ FOUND = (
     mutant(
         "found: a log is dropped for an old database of its own",
         "eco/agent/restoring.py",
-        "if own.kept_index >= own.last_index or job.spares == ():",
+        "if own.kept_index >= own.last_index or (job.spares == () and not lender):",
         "if True:",
         "tests/agent/test_agent_restoring_for_real.py::test_a_log_whose_database_is_too_old_or_unreadable_goes_on_from_a_snapshot",
     ),
@@ -1197,5 +1197,19 @@ FOUND = (
         " or _unreachable(view)",
         "",
         "tests/core/test_changed_addresses.py::test_an_only_voter_is_joined_once_its_peer_url_is_right_or_will_not_change",
+    ),
+    mutant(
+        "found: no database is borrowed",
+        "eco/agent/restoring.py",
+        "        if lender:\n",
+        "        if False:\n",
+        "tests/sim/test_lent_databases.py::test_nothing_is_lost_however_slow_the_store_is",
+    ),
+    mutant(
+        "found: a lent database is not listed before the log is tried again",
+        "eco/agent/look.py",
+        "r.saving, r.lends)",
+        "r.saving)",
+        "tests/sim/test_lent_databases.py::test_nothing_is_lost_however_slow_the_store_is",
     ),
 )
