@@ -336,24 +336,14 @@ def loss(view: View, side: Side, restored: Restored, source: DataSet | Snapshot)
     says = f"writes after revision {restored.revision} (raft index {restored.index}) may be lost"
     if seconds is not None:
         says += f": up to {seconds:.0f} s of them, or more if it served on without the store"
+    if isinstance(source, Snapshot) and not until and is_last_word(view, source):
+        says += "; none is known of, and none is lost if all nodes were stopped in order and have not served since"
     if unsure := _unsure(view, restored, source):
         says += f"; so may up to {unsure} of the writes before it, if another leader had replaced the end of this log"
     says += f"; {restored.dropped}" if restored.dropped else ""
     passed = sorted(key for key in archive.condemned if key > reference(source)) if archive else []
     says += f"; newer snapshots that cannot be restored from: {', '.join(passed)}" if passed else ""
-    if isinstance(source, Snapshot) and not (until or restored.dropped) and is_last_word(view, source):
-        says = _all_that_is_known(source)
     return Loss(restored.index, restored.revision, says, until=until, seconds=seconds, unsure=unsure)
-
-
-def _all_that_is_known(source: Snapshot) -> str:
-    """No proof: a cluster that is started again while the store is away leaves no trace of that there."""
-    snapshot = f"its snapshot of {source.taken_at} (revision {source.revision})"
-    unseen = f"would not of those in its last {UNHEARD:.0f} s, or while it served without the store"
-    unseen += (
-        f"; the last {source.unsure} entries that are kept were not known to be committed" if source.unsure else ""
-    )
-    return f"nothing is lost unless the cluster took writes beyond {snapshot}: the store knows of none, but {unseen}"
 
 
 def _unsure(view: View, restored: Restored, source: DataSet | Snapshot) -> int:

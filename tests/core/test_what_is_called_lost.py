@@ -1,4 +1,4 @@
-"""What a charter says of a recovery from a snapshot: the milder words are for where nothing tells of a later write."""
+"""What a charter says of a recovery from a snapshot: where nothing tells of a later write, that is said, too."""
 
 from __future__ import annotations
 
@@ -27,7 +27,9 @@ def said(source: Snapshot = LAST, archive: ArchiveView = ARCHIVE, alive: Beat = 
 
 
 def test_where_no_later_write_is_known_of_the_condition_is_told() -> None:
-    assert said().startswith("nothing is lost unless the cluster took writes beyond its snapshot of 2026-03-01T10:00")
+    """The risk comes first: a crash just after a snapshot leaves the same traces as a stop in order."""
+    assert said().startswith("writes after revision 40 (raft index 50) may be lost")
+    assert "none is lost if all nodes were stopped in order" in said()
 
 
 @pytest.mark.parametrize(
@@ -42,11 +44,12 @@ def test_where_no_later_write_is_known_of_the_condition_is_told() -> None:
         {"archive": replace(ARCHIVE, unread={"s6": "access denied"})},
     ],
 )
-def test_any_sign_of_more_makes_it_writes_that_may_be_lost(facts: dict[str, Any]) -> None:
+def test_with_any_sign_of_more_it_is_not(facts: dict[str, Any]) -> None:
     assert said(**facts).startswith("writes after revision 40 (raft index 50) may be lost")
+    assert "none is" not in said(**facts)
 
 
 def test_the_end_of_a_log_that_nobody_confirmed_is_told_all_the_same() -> None:
     final = replace(LAST, unsure=2)
 
-    assert said(final, ArchiveView((final,))).endswith("2 entries that are kept were not known to be committed")
+    assert "so may up to 2 of the writes before it" in said(final, ArchiveView((final,)))

@@ -90,10 +90,8 @@ def test_after_a_final_snapshot_nothing_is_called_lost_but_what_the_store_cannot
 
         said = await said_after_all_disks_are_lost(stage)
 
-        assert said.startswith(
-            f"nothing is lost unless the cluster took writes beyond its snapshot of {final.taken_at}"
-        )
-        assert "or while it served without the store" in said
+        assert said.startswith(f"writes after revision {final.revision} ")
+        assert said.endswith("none is lost if all nodes were stopped in order and have not served since")
 
     assert bool(told("abc", story, loses=again).judge.lost) is again
 
