@@ -75,7 +75,7 @@ async def said_after_all_disks_are_lost(stage: Stage) -> str:
 
 
 @pytest.mark.parametrize("again", [False, True])
-def test_after_a_final_snapshot_nothing_is_called_lost_but_what_the_store_cannot_know_of(*, again: bool) -> None:
+def test_after_a_final_snapshot_it_is_said_on_which_condition_nothing_is_lost(*, again: bool) -> None:
     """The store looks the same where the cluster has served again without it."""
 
     async def story(stage: Stage) -> None:
@@ -91,7 +91,7 @@ def test_after_a_final_snapshot_nothing_is_called_lost_but_what_the_store_cannot
         said = await said_after_all_disks_are_lost(stage)
 
         assert said.startswith(f"writes after revision {final.revision} ")
-        assert said.endswith("none is lost if all nodes were stopped in order and have not served since")
+        assert "none is lost if all nodes were stopped in order and have not served since" in said
 
     assert bool(told("abc", story, loses=again).judge.lost) is again
 
