@@ -150,12 +150,15 @@ def restore(step: Restore, view: View) -> str:
 
 
 def swap(step: Swap | Forfeit, view: View) -> str:
-    """Only for the generation that the newest charter founds from my side directory: once, with what is whole."""
+    """Only for the generation that the newest charter founds from my side directory: once, with what is whole. That
+    of an earlier charter can only be forfeited."""
     side = view.disk.stamp.side if view.disk else None
     if view.disk is None or side is None or side.number != step.number or isinstance(view.o.process, Running):
         return "I3: I hold no side directory of this number, or etcd runs"
     if side.forfeited:
         return "I3: it was forfeited, and counts as lost for ever"
+    if isinstance(step, Forfeit) and view.overtaken:
+        return ""
     whole = view.disk.restored is not None and view.disk.restored.number == side.number and not falls_short(view)
     if isinstance(step, Forfeit) is whole:
         return "I1: what I have made ready is whole" if whole else "I7: what I have made ready is not whole"

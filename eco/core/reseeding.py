@@ -338,6 +338,8 @@ def chartered(view: View) -> Step | None:
     side = disk.stamp.side if disk else None
     if disk is None or side is None or side.forfeited or isinstance(view.o.process, Running):
         return None
+    if view.overtaken:
+        return Forfeit(side.number, f"generation {view.newest} was founded before I had started {side.number}")
     if disk.restored is not None and falls_short(view):
         return Forfeit(side.number, f"generation {side.number} cannot be made whole again: {disk.restored.dropped}")
     if side.swapping and disk.restored is not None:

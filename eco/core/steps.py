@@ -74,7 +74,7 @@ class Swap(Struct, frozen=True):
 
 
 class Forfeit(Struct, frozen=True):
-    """Note for ever that the side directory of the founded `number` cannot be made whole."""
+    """Note for ever that the side directory of the founded `number` cannot be made whole, or comes too late."""
 
     number: int
     because: str

@@ -598,6 +598,15 @@ class View:
         """Whether this voter is a founder whose data still lies beside that of the generation before."""
         return voter.incarnation == self._beside(voter.name) != ""
 
+    @property
+    def overtaken(self) -> bool:
+        """A generation was founded from my side directory, and another one since, without me: mine will never start."""
+        side = self.disk.stamp.side if self.disk is not None else None
+        mine = self.charter_of(side.number) if side is not None else None
+        if side is None or mine is None or side.swapping:
+            return False
+        return side.incarnation in {v.incarnation for v in mine.founders} and self.founded_since(side.number + 1)
+
     def _precedes(self, voter: Voter) -> bool:
         """Whether the data on this voter's node is of the member whose place it has taken."""
         report = self.reports.get(voter.name)

@@ -1177,4 +1177,11 @@ FOUND = (
         "",
         "tests/sim/test_traces_of_recoveries.py::test_a_founder_that_is_stuck_in_its_swap_is_not_frozen_for_the_next_number",
     ),
+    mutant(
+        "found: a founder that was overtaken keeps its side directory",
+        "eco/core/reseeding.py",
+        "if view.overtaken:",
+        "if False:",
+        "tests/sim/test_traces_of_recoveries.py::test_a_founder_that_was_given_up_before_its_swap_is_not_awaited_for_that_swap",
+    ),
 )

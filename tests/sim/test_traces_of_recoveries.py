@@ -739,3 +739,35 @@ def test_a_founder_that_is_stuck_in_its_swap_is_not_frozen_for_the_next_number(l
         assert stage.judge.charters[generations(stage)[-1]].by == founder.name
 
     told("pqr", story)
+
+
+def test_a_founder_that_was_given_up_before_its_swap_is_not_awaited_for_that_swap() -> None:
+    """Its generation is over, and it will never make it. What it has founded from is the best that is left."""
+
+    async def story(stage: Stage) -> None:
+        await stage.for_seconds(100)
+        founder = followers(stage)[0]
+        await leave_only(stage, founder.name)
+
+        def cut_its_power(at: str) -> None:
+            if at == "swap.begin":
+                founder.ambush = None
+                founder.lose_power()
+
+        founder.ambush = cut_its_power
+        await stage.until(lambda _: not founder.powered, WELL, "founded")
+        successor = stage.add("d")
+        successor.garbles = True  # it leaves no snapshot
+        successor.start_agent()
+        await stage.for_seconds(30)
+        stage.judge.obeying = True
+        await recover(stage, "d", founder.name)
+        await stage.until(healthy("d"), WELL, "gone on without it")
+
+        wipe(successor)
+        founder.power_on()
+
+        await stage.until(healthy(f"d{founder.name}"), WELL, "well")
+        assert stage.judge.charters[generations(stage)[-1]].by == founder.name
+
+    told("pqr", story, loses=True)
