@@ -14,8 +14,8 @@ from eco.cli import journal
 from eco.cli.console import Output, console, fail, put, say_json, warn
 from eco.cli.options import DEFAULT, ConfigOption, OutputOption, configuration
 from eco.cli.replay.command import Choosing, replay
-from eco.cli.snapshot.choosing import instant
 from eco.cli.text import printable
+from eco.snapshots.choosing import instant
 
 INDENT = 4
 LAST = 10

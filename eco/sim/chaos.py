@@ -7,8 +7,8 @@ when it strikes, by dice of the fault's own, so that leaving one fault out chang
 from __future__ import annotations
 
 import random
-from contextlib import suppress
 from dataclasses import dataclass, field
+from functools import partial
 from typing import TYPE_CHECKING
 
 from msgspec import Struct
@@ -18,16 +18,15 @@ from eco.core.decision import Situation
 from eco.core.model import Order, Presence
 from eco.core.policy import Policy
 from eco.core.quorum import majority
-from eco.errors import Corrupt, Refused, Unavailable
 from eco.sim.agent import MAINTENANCE
-from eco.sim.faults import FAULTS
-from eco.sim.stage import Stage, healthy, serving
+from eco.sim.faults import COMMON, FAULTS, HABITS
+from eco.sim.impatience import give
+from eco.sim.stage import Stage, healthy, seeded, serving
 from eco.sim.trace import Violation
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from eco.sim.agent import Agent
     from eco.sim.machine import Machine
 
 BORN = 120.0
@@ -42,6 +41,8 @@ GROWN = 20.0
 """Seconds from which on a fault finds a cluster that serves; the birth is not awaited for an earlier one."""
 EARLY, BIRTH = 7, 3
 """One of so many seeds begins its faults within the seconds that a birth takes."""
+RECOVERIES = 3
+"""One of so many seeds loses its quorum for good, and has those waylaid who recover from that."""
 LASTS = (2.0, 12.0, 40.0, 40.0, 200.0, 600.0)
 GAPS = (0.0, 0.0, 3.0, 15.0, 60.0, 200.0)
 LATER = (0.0, 60.0, 200.0, 300.0)
@@ -71,6 +72,8 @@ class Plan(Struct, frozen=True):
     snapshots_every: float
     healing: bool
     """In the end all is well again, and the cluster has to be, too; else there is chaos to the end."""
+    habits: tuple[Fault, ...] = ()
+    """What is so before the first machine starts."""
 
     @property
     def early(self) -> bool:
@@ -82,7 +85,7 @@ class Plan(Struct, frozen=True):
         mode = "liveness" if self.healing else "safety"
         waits = "safest" if self.policy.recovery_waits else "available"
         head = f"seed {self.seed}: {self.names}, {waits}, {mode}, snapshots every {self.snapshots_every:.0f} s"
-        return "\n".join((head, *(f"  {n}. {fault}" for n, fault in enumerate(self.faults))))
+        return "\n".join((head, *(f"  {n}. {fault}" for n, fault in enumerate((*self.habits, *self.faults)))))
 
 
 class Played(Struct, frozen=True):
@@ -101,7 +104,7 @@ class Played(Struct, frozen=True):
 def drawn(seed: int) -> Plan:
     """The plan of a seed."""
     dice = random.Random(f"plan of {seed}")  # noqa: S311 - reproducible, not secret
-    kinds = dice.sample([*FAULTS, "ruin", "ruin"], dice.randrange(3, 10))
+    kinds = dice.sample([*COMMON, "ruin", "ruin"], dice.randrange(3, 10))
     at, faults = GROWN + dice.choice(GAPS), list[Fault]()
     if seed % EARLY == EARLY - 1:
         at = dice.randrange(BIRTH * 10) / 10
@@ -113,10 +116,26 @@ def drawn(seed: int) -> Plan:
         seed,
         dice.choice(("a", "ab", "abc", "abc", "abc", "abc", "abcd", "abcde")),
         Policy(recovery_waits=dice.random() < 0.7),  # noqa: PLR2004 - mostly
-        tuple(faults),
+        tuple(sorted((*_recoveries(seed, faults), *faults), key=lambda fault: fault.at)),
         dice.choice((60.0, 300.0, 1800.0)),
         healing,
+        _habits(seed),
     )
+
+
+def _habits(seed: int) -> tuple[Fault, ...]:
+    dice, likely = seeded(seed, "habits"), 0.3 if seed % RECOVERIES else 0.7
+    return tuple(Fault(0.0, each.__name__, dice.randrange(1 << 30), 0.0) for each in HABITS if dice.random() < likely)
+
+
+def _recoveries(seed: int, faults: list[Fault]) -> list[Fault]:
+    """Losses of the quorum, shortly before some of the other faults."""
+    dice, more = seeded(seed, "recoveries"), list[Fault]()
+    for fault in dice.sample(faults, 0 if seed % RECOVERIES else dice.randint(1, 3)):
+        at = max(GROWN, fault.at - dice.choice((0.0, 10.0, 15.0, 40.0)))
+        more.append(Fault(at, "waylay", dice.randrange(1 << 30), dice.choice(LASTS[3:])))
+        more.append(Fault(at, "decimate", dice.randrange(1 << 30), dice.choice(LASTS)))
+    return more
 
 
 def play(plan: Plan) -> Played:
@@ -162,6 +181,10 @@ def shrunk(plan: Plan, broken: Callable[[Plan], str] = broken) -> Plan:
         if wrong and broken(less) == wrong:
             plan = less
         at -= 1
+    for habit in plan.habits:
+        less = replace(plan, habits=tuple(each for each in plan.habits if each != habit))
+        if wrong and broken(less) == wrong:
+            plan = less
     return plan
 
 
@@ -172,6 +195,9 @@ class Chaos:
     stage: Stage
     plan: Plan
     vanished: set[str] = field(default_factory=set)
+    initial: Callable[[], str] = field(default=lambda: "n")
+    """Gives what the name of the next newcomer begins with."""
+    _ambush: Callable[[Machine, str], None] | None = None
     _newcomers: int = 0
     _ends: int = 0
     _healing: bool = False
@@ -179,6 +205,8 @@ class Chaos:
     async def story(self) -> None:
         """From the birth to the end."""
         stage, plan = self.stage, self.plan
+        for habit in plan.habits:
+            self.begin(habit)
         stage.start()
         if not plan.early:
             await stage.until(serving(plan.names), BORN, "born")
@@ -236,14 +264,21 @@ class Chaos:
         self.stage.network.etcd_alone = parted
         self.disturb_all(f"the status ports are {'closed' if parted else 'open'}")
 
+    def lie_in_wait(self, ambush: Callable[[Machine, str], None] | None) -> None:
+        """On every machine, and on those to come; None for nowhere."""
+        self._ambush = ambush
+        for machine in self.stage.machines.values():
+            machine.ambush = partial(ambush, machine) if ambush else None
+
     def newcomer(self) -> None:
         """A new machine, unless the group has as many as it should."""
         staying = [machine for machine in self.stage.machines.values() if machine.presence is Presence.PRESENT]
         if len(staying) >= self.stage.provider.desired:
             return
-        name = f"n{self._newcomers:02}"
+        name = f"{self.initial()}{self._newcomers:02}"
         self._newcomers += 1
         machine = self.stage.add(name)
+        machine.ambush = partial(self._ambush, machine) if self._ambush else None
         machine.disturb("a new machine")
         machine.start_agent()
 
@@ -320,7 +355,7 @@ class Chaos:
             return
         stage.trace.add("-", "fault", f"an operator says that {', '.join(sorted({name for name, _ in lost}))} are lost")
         order = Order(max(judge.charters) + 1, 0, stage.draw(), "op", "", lost)
-        stage.loop.create_task(_give(agent, order), context=agent.life.context)
+        stage.loop.create_task(give(agent, order), context=agent.life.context)
 
 
 def _looked_after(stage: Stage) -> bool:
@@ -333,10 +368,3 @@ def _looked_after(stage: Stage) -> bool:
         return altered > 1 or len(cluster.members) == majority(len(cluster.members))
     ours = [each.at for each in stage.judge.stored.values() if each.snapshot.generation == cluster.generation]
     return any(stage.loop.time() - at <= stage.snapshots_every for at in ours)
-
-
-async def _give(agent: Agent, order: Order) -> None:
-    """As `POST /recover` does; a person to whom it is refused does not insist."""
-    with suppress(Unavailable, Refused, Corrupt):
-        await agent.world.registry.order(order)
-        agent.loop.has_news()

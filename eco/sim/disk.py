@@ -7,6 +7,7 @@ that of a side directory: `eco.agent.restoring` moves true files there, and they
 
 from __future__ import annotations
 
+from contextlib import suppress
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import TYPE_CHECKING, Protocol
@@ -124,9 +125,10 @@ class Directory:
     """Term and index of the last entry, and the last index that is known to be committed."""
 
     def open(self) -> None:
-        """An agent begins without what a discarding that was cut short has left."""
+        """An agent begins without what a discarding that was cut short has left; where it cannot, with it."""
         if self._volume.stamp is not None:
-            self._clear("open.clear", self._volume.stamp)
+            with suppress(Unavailable):
+                self._clear("open.clear", self._volume.stamp)
 
     @property
     def _volume(self) -> Volume:

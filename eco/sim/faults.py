@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, TypeAlias
 from eco.core.model import Exit, Presence
 from eco.etcd.install import Version
 from eco.sim.disk import SYNC, Volume
+from eco.sim.impatience import insist
 from eco.sim.strangers import pester
 
 if TYPE_CHECKING:
@@ -471,10 +472,71 @@ def ruin(chaos: Chaos, machine: Machine, dice: random.Random, lasts: float) -> N
             chaos.strike(blow, each, dice, lasts)
 
 
+# ------------------------------------------------------------ around a recovery
+
+
+def impatient(chaos: Chaos, machine: Machine, dice: random.Random, lasts: float) -> None:
+    """`eco recover --yes`, again and again from now on."""
+    del machine, lasts
+    insist(chaos.stage, dice)
+
+
+def any_names(chaos: Chaos, machine: Machine, dice: random.Random, lasts: float) -> None:
+    """Let newcomers sort before, between and behind the others from now on: turns go by name."""
+    del machine, lasts
+    chaos.initial = partial(dice.choice, "00bn")
+
+
+def claims(chaos: Chaos, machine: Machine, dice: random.Random, lasts: float) -> None:
+    """Let the provider list the volumes. It has other names for them then: this comes before the birth."""
+    del machine, dice, lasts
+    chaos.stage.provider.claims = True
+
+
+def reclaim(chaos: Chaos, machine: Machine, dice: random.Random, lasts: float) -> None:
+    """Delete its volumes; it reboots under its name, with a new one."""
+    del dice, lasts
+    machine.lose_power()
+    machine.volumes.clear()
+    machine.mount(Volume(f"new-{chaos.stage.draw()}"))
+
+
+def decimate(chaos: Chaos, machine: Machine, dice: random.Random, lasts: float) -> None:
+    """Destroy the data of half of the machines, or more; this one's last."""
+    others = [each for _, each in sorted(chaos.stage.machines.items()) if each is not machine]
+    dice.shuffle(others)
+    everyone = [*others, machine]
+    blows = dice.sample(
+        ("replace", "replace", "wipe", "spoil", "reclaim" if chaos.stage.provider.claims else "wipe"), 2
+    )
+    for each in everyone[: max(dice.randint(len(others) // 2, len(everyone)), (len(everyone) + 1) // 2)]:
+        chaos.strike(dice.choice(blows), each, dice, lasts)
+
+
+def waylay(chaos: Chaos, machine: Machine, dice: random.Random, lasts: float) -> None:
+    """Strike the first who comes to some step of a recovery, with two blows."""
+    del machine
+    chosen, blows = dice.choice(STEPS), (dice.choice(HALTS), dice.choice(BLINDS))
+
+    def ambush(victim: Machine, label: str) -> None:
+        if label.startswith(chosen):
+            chaos.lie_in_wait(None)
+            with chaos.stage.judge.striking():
+                for blow in blows:
+                    chaos.strike(blow, victim, dice, lasts)
+
+    chaos.lie_in_wait(ambush)
+
+
+STEPS = ("freeze", "restore", "seal", "swap.begin", "swap.aside", "swap.in", "swap.stamp", "swap.stamp", "swap.clear")
+HALTS = (*("full",) * 8, "hold", "stall", "no_agent", "power", "late", "move", "wipe", "spoil", "replace", "leave")
+"""What keeps a node from going on. With a full disk it still reports, from the middle of its step."""
+BLINDS = (*("cut_store",) * 5, "store_down", "one_way", "unlist", "provider_late", "kill_agent")
+"""What keeps it, or the others, from knowing how far it has come."""
 SPARED = "nothing"
 BLOWS = ("power", "wipe", "spoil", "replace", "stall", "no_agent", "late", "kill_etcd", "unlink", SPARED)
 
-FAULTS: dict[str, Strike] = {
+COMMON: dict[str, Strike] = {
     strike.__name__: strike
     for strike in (
         *(kill_etcd, kill_agent, no_agent, pause_agent, stall, stop, upgrade, roll, leave, recover, hold),
@@ -485,4 +547,8 @@ FAULTS: dict[str, Strike] = {
         *(defragment, fill, alter, garble, slow_disk, etcd_alone, stranger),
     )
 }
+"""What any plan draws from. One more here is another plan for every seed."""
+HABITS = (claims, any_names, impatient)
+"""What is so from the beginning of a play, or not at all."""
+FAULTS: dict[str, Strike] = COMMON | {strike.__name__: strike for strike in (*HABITS, reclaim, decimate, waylay)}
 """Every fault by its name."""

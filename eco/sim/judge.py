@@ -10,6 +10,7 @@ overrules the agents sets `obeying`, and has to say by itself what may come of t
 
 from __future__ import annotations
 
+from contextlib import contextmanager
 from hashlib import sha256
 from typing import TYPE_CHECKING, NamedTuple, NoReturn
 
@@ -22,7 +23,7 @@ from eco.sim.trace import Violation
 from eco.snapshots import naming
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable
+    from collections.abc import Iterable, Iterator
     from pathlib import Path
 
     from eco.core.decision import Decision
@@ -131,6 +132,13 @@ class Judge:
             self._check_service(serving[0])
         if by is not None and (gone := before - self._copies):
             self._check_removal(by.name, gone)
+
+    @contextmanager
+    def striking(self) -> Iterator[None]:
+        """What a fault destroys in the middle of an agent's step is not that agent's doing."""
+        before = self._data_sets()
+        yield
+        self._copies -= before - self._data_sets()
 
     def _check_service(self, cluster: Cluster) -> None:
         """It holds all that was acknowledged and not reported lost, and is at no earlier revision than was seen. A log
@@ -328,14 +336,22 @@ class Judge:
             self.violated(f"I4: generation {charter.number} is founded, and {able} of {voters} may serve on")
 
     def _may_start(self, cluster: Cluster, member: str, number: int) -> bool:
-        """Whether a member runs, or lies unpledged on a disk that may come back."""
+        """Whether a member runs, or lies unpledged on a disk that may come back, in its place or beside it."""
         if member in cluster.running:
             return True
         for volume in self._stage.volumes():
             pledge = volume.stamp.pledge if volume.stamp is not None else None
             if self._holds(volume, cluster, member) and (pledge is None or pledge.number != number):
                 return True
+            if self._awaits_its_swap(volume, cluster):
+                return True
         return False
+
+    def _awaits_its_swap(self, volume: Volume, cluster: Cluster) -> bool:
+        side, told = volume.sides.get(cluster.generation), volume.stamp.side if volume.stamp is not None else None
+        if side is None or side.files is None or side.restored is None or told is None or told.forfeited:
+            return False
+        return side.files.cluster == cluster.id and not cluster.started
 
     def _kept(self, charter: Charter, cluster: Cluster | None) -> None:
         """What was acknowledged is kept, or nobody could have; and what is lost is told."""

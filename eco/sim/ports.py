@@ -132,6 +132,9 @@ class StageProvider(Port):
         instances = tuple(i for i in group.instances if written is None or i.name in written)
         if self._me not in {instance.name for instance in instances}:
             raise Unavailable(f"the group lacks this node, {self._me}")
+        volume = provider.name_of(self._machine.volume)
+        if provider.claims and volume not in group.volumes:
+            raise Unavailable(f"the {volume}, which has my data, is not listed")
         return Group(
             instances,
             group.desired if written is None else len(instances),
@@ -139,7 +142,8 @@ class StageProvider(Port):
             identity=provider.identity,
             partial=provider.partial,
             medium=provider.medium,
-            volume=self._machine.volume.id if provider.knows_volumes else "",
+            volume=volume,
+            volumes=group.volumes,
             operated=written is not None,
         )
 

@@ -243,7 +243,9 @@ def of_plan(plan: Plan) -> Script:
     settings = Settings(
         recovery="safest" if plan.policy.recovery_waits else "available", snapshot_interval=plan.snapshots_every
     )
-    sentences = (Sentence(Do(Verb.START, tuple(plan.names))), *born, *strikes, *ends, Sentence(Wait(TAIL), PLAYED))
+    habits = (Sentence(Strike(habit.kind, habit.lasts, habit.dice)) for habit in plan.habits)
+    start = Sentence(Do(Verb.START, tuple(plan.names)))
+    sentences = (*habits, start, *born, *strikes, *ends, Sentence(Wait(TAIL), PLAYED))
     return Script(tuple(plan.names), sentences, settings, plan.seed)
 
 

@@ -75,6 +75,8 @@ class Provider:
     slow: float = 0.0
     empty: bool = False
     knows_volumes: bool = True
+    claims: bool = False
+    """It lists every volume that exists, as Kubernetes does its claims."""
     written: dict[str, str] = field(default_factory=dict)
     """The names in the list that a person has written for a machine, where that is how the group is known."""
     told_gone: dict[str, float] = field(default_factory=dict)
@@ -88,13 +90,18 @@ class Provider:
             for _, m in sorted(self.stage.machines.items())
             if m.listed and m.provider is self and not self.empty
         ]
-        fresh = Group(tuple(listed), self.desired, tuple(sorted(self.gone)))
+        volumes = sorted(self.name_of(volume) for volume in self.stage.volumes()) if self.claims else ()
+        fresh = Group(tuple(listed), self.desired, tuple(sorted(self.gone)), volumes=tuple(volumes))
         if not self._said or self._said[-1][1] != fresh:
             self._said.append((now, fresh))
         old = [group for at, group in self._said if at <= now - self.late]
         said = old[-1] if old else self._said[0][1]
         self.told_gone = {name: self.told_gone.get(name, now) for name in said.gone}
         return said
+
+    def name_of(self, volume: Volume) -> str:
+        """What it calls this volume, "" if it knows none."""
+        return f"claim={volume.id}" if self.claims else volume.id if self.knows_volumes else ""
 
     def heal(self) -> None:
         """All is well."""
@@ -275,7 +282,9 @@ class Stage:
         machines = list(self.machines.values())
         there = {volume.id: volume for machine in machines for volume in machine.volumes.values()}
         for machine in machines:
-            own = there.get(self.judge.volume_of(machine.name)) or there.get(machine.own_volume)
+            own = there.get(self.judge.volume_of(machine.name).rpartition(",")[2].removeprefix("claim=")) or there.get(
+                machine.own_volume
+            )
             if own is not None and machine.volume is not own:
                 for each in machines:
                     each.volumes.pop(own.id, None)

@@ -9,7 +9,7 @@ from msgspec.structs import replace
 
 from eco.cli.recover import picture
 from eco.cli.recover.command import consider
-from eco.cli.recover.ordering import Wish, as_order
+from eco.cli.recover.ordering import as_order
 from eco.cli.recover.picture import conclusions, headline
 from eco.core.model import (
     ArchiveView,
@@ -34,9 +34,10 @@ from eco.core.model import (
 )
 from eco.core.policy import Policy
 from eco.core.sight import Known, Unknown
+from eco.orders.wishes import Wish
 
 if TYPE_CHECKING:
-    from eco.cli.recover.prospect import Prospect
+    from eco.orders.prospect import Prospect
 
 NAMES = ("a", "b", "c")
 VOTERS = tuple(Voter(n, f"{i}", (f"http://{n}:2380",), f"i{n}", n, f"v{n}") for i, n in enumerate(NAMES, start=1))

@@ -17,12 +17,12 @@ import yaml
 from rich.console import Console
 
 from eco.agent.backup import streamed
-from eco.cli.snapshot.choosing import name_of
 from eco.cli.snapshot.listing import table
 from eco.core.model import Origin, Voter
 from eco.etcd.client import EtcdClient
 from eco.registry import Registry
 from eco.snapshots import Archive, KeyFiles
+from eco.snapshots.choosing import name_of
 from eco.status.http import Response, serve
 from snapshot.file import FileStore
 from tests.cli.conftest import FakeAgent, configure

@@ -7,10 +7,10 @@ from hypothesis import given
 from hypothesis import strategies as st
 from msgspec.structs import replace
 
-from eco.cli.snapshot import choosing
 from eco.cli.snapshot.listing import document, table
 from eco.core.model import ArchiveView, Snapshot
 from eco.errors import Refused
+from eco.snapshots import choosing
 
 NOW = datetime(2026, 3, 2, 12, 0, tzinfo=UTC)
 

@@ -1178,6 +1178,13 @@ FOUND = (
         "tests/sim/test_traces_of_recoveries.py::test_a_founder_that_is_stuck_in_its_swap_is_not_frozen_for_the_next_number",
     ),
     mutant(
+        "found: a founder before its swap counts as frozen, and a random play shows it",
+        "eco/core/view.py",
+        " and not self.unswapped(voter)",
+        "",
+        "tests/sim/test_chaos.py::test_an_impatient_person_has_nothing_founded_over_a_founder_that_was_waylaid",
+    ),
+    mutant(
         "found: a founder that was overtaken keeps its side directory",
         "eco/core/reseeding.py",
         "if view.overtaken:",

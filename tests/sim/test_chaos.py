@@ -13,7 +13,7 @@ import pytest
 from msgspec.structs import replace
 
 from eco.sim.__main__ import main
-from eco.sim.chaos import LATER, LENGTH, Fault, Plan, Played, drawn, play, shrunk
+from eco.sim.chaos import LATER, LENGTH, Chaos, Fault, Plan, Played, drawn, play, shrunk
 from eco.sim.etcd import Entry
 from eco.sim.faults import LABELS
 from eco.sim.judge import Judge
@@ -87,6 +87,29 @@ def test_what_fails_on_a_quiet_stage_fails_the_play() -> None:
 def test_a_play_that_heals_ends_alike_and_backed_up(fault: str) -> None:
     plan = replace(drawn(1), names="abc", faults=(Fault(200.0, fault, 1, 40.0),), snapshots_every=300.0, healing=True)
     assert play(plan).lost == 0
+
+
+def test_an_impatient_person_has_nothing_founded_over_a_founder_that_was_waylaid() -> None:
+    plan = drawn(225)
+
+    assert {"impatient", "waylay"} <= {fault.kind for fault in (*plan.habits, *plan.faults)}
+    assert play(plan).founded > 1
+
+
+def test_a_provider_that_lists_the_volumes_proves_the_loss_of_deleted_ones() -> None:
+    stage = Stage(1, "abc")
+    chaos = Chaos(stage, drawn(1))
+
+    async def story() -> None:
+        chaos.begin(Fault(0.0, "claims", 0, 0.0))
+        stage.start()
+        await stage.until(healthy("abc"), WELL, "born")
+        for name in "bc":
+            chaos.strike("reclaim", stage.machines[name], stage.rng, 0.0)
+        await stage.until(founded(2), WELL, "recovered without a person")
+
+    with stage.playing():
+        stage.play(story())
 
 
 def test_a_failing_plan_is_shrunk_to_the_faults_that_it_needs() -> None:

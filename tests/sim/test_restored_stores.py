@@ -9,10 +9,10 @@ from typing import TYPE_CHECKING, TypeVar
 import pytest
 from msgspec.structs import replace
 
-from eco.cli.recover.ordering import Wish, request
 from eco.core.model import Data, Disk, Medium, Observation, Stamp, Stopped, Verdict
 from eco.core.sight import Known, Unknown
 from eco.errors import Refused, Unavailable
+from eco.orders.wishes import Wish, request
 from eco.sim.disk import Volume
 from eco.sim.ports import StageProvider
 from eco.sim.stage import Stage, healthy

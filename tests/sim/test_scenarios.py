@@ -31,7 +31,7 @@ def test_a_scenario_goes_as_it_is_written(file: Path) -> None:
 
 def test_a_plan_of_the_chaos_plays_the_same_as_text() -> None:
     faults = (Fault(30.0, "kill_etcd", 1, 2.0), Fault(45.0, "power", 2, 12.0))
-    plan = replace(drawn(1), names="a", faults=faults, healing=True)
+    plan = replace(drawn(1), names="a", faults=faults, healing=True, habits=(Fault(0.0, "claims", 3, 0.0),))
     stage = Stage(plan.seed, plan.names, policy=plan.policy, snapshots_every=plan.snapshots_every)
 
     with stage.playing():

@@ -7,10 +7,10 @@ from typing import TYPE_CHECKING
 import pytest
 
 from eco.agent.cautions import NONE
-from eco.cli.recover.prospect import prospect
 from eco.core.model import Order, Presence
 from eco.core.policy import Policy
 from eco.errors import Refused
+from eco.orders.prospect import prospect
 from eco.sim.stage import Stage, healthy
 from tests.sim.stories import (
     INSTANT,

@@ -13,7 +13,6 @@ from eco.cli.exits import Exit
 from eco.cli.options import DEFAULT, ConfigOption, OutputOption, configuration
 from eco.cli.recover import facts, ordering, picture
 from eco.cli.recover.following import Follower
-from eco.cli.recover.prospect import Prospect, prospect
 from eco.cli.snapshot.store import archive, finished
 from eco.cli.survey import of
 from eco.cli.text import printable
@@ -23,6 +22,8 @@ from eco.core.policy import Policy
 from eco.core.view import View
 from eco.errors import Refused
 from eco.formats import plain
+from eco.orders import wishes
+from eco.orders.prospect import Prospect, prospect
 from eco.ports import Archive
 from eco.registry import Registry
 from eco.status.asked import RecoverRequest
@@ -89,7 +90,7 @@ def recover(  # noqa: PLR0913 -- each is an option
     eco recover --lost n2 --yes --output json
     eco recover --withdraw
     """
-    wish = ordering.Wish(
+    wish = wishes.Wish(
         _lost(lost or [], more or [], births=bool(birth_without)),
         tuple(birth_without or ()),
         snapshot or "",
@@ -123,16 +124,16 @@ def recover(  # noqa: PLR0913 -- each is an option
         _follow(configuration(config), max(order.number, seen.number), o)
 
 
-def consider(o: Observation, wish: ordering.Wish, policy: Policy) -> tuple[Prospect, RecoverRequest | None, str]:
+def consider(o: Observation, wish: wishes.Wish, policy: Policy) -> tuple[Prospect, RecoverRequest | None, str]:
     """What would follow from the wish, and the order it comes to; without an order, why there is none."""
     try:
-        request = ordering.request(o, wish)
+        request = wishes.request(o, wish)
     except Refused as refusal:
         return prospect(o, policy), None, str(refusal)
     return prospect(o, policy, ordering.as_order(request) if wish else None), request, ""
 
 
-def _take_back(wish: ordering.Wish, config: ConfigOption, output: Output, *, dry_run: bool) -> None:
+def _take_back(wish: wishes.Wish, config: ConfigOption, output: Output, *, dry_run: bool) -> None:
     """It gives nothing up, so nothing has to be confirmed."""
     if wish:
         raise typer.BadParameter("an order is either given or taken back", param_hint="--withdraw")
@@ -146,11 +147,11 @@ def _take_back(wish: ordering.Wish, config: ConfigOption, output: Output, *, dry
     say(f"That {done} withdrawn, and number {number} burnt: the agents go by what they can prove.")
 
 
-def _basis(o: Observation, wish: ordering.Wish) -> object:
+def _basis(o: Observation, wish: wishes.Wish) -> object:
     """What a person confirms. The answer may come so late that the cluster has served, and failed again."""
     registry = View(o).registry
     with suppress(Refused):
-        return ordering.request(o, wish), registry and registry.alive
+        return wishes.request(o, wish), registry and registry.alive
     return None
 
 
@@ -198,7 +199,7 @@ async def _give(request: RecoverRequest, config: Config) -> tuple[Order, str]:
 async def _withdraw(config: Config, *, dry_run: bool) -> tuple[int, tuple[Order, ...]]:
     async with _opened(config) as (registry, snapshots):
         o = await facts.look(config, registry, snapshots)
-        number = ordering.withdrawn(o)
+        number = wishes.withdrawn(o)
         if not dry_run:
             await ordering.withdraw(number, config, registry)
         return number, View(o).orders

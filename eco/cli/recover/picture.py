@@ -18,8 +18,8 @@ if TYPE_CHECKING:
 
     from rich.console import Console
 
-    from eco.cli.recover.prospect import Node, Prospect, VoterLine
     from eco.core.model import Order
+    from eco.orders.prospect import Node, Prospect, VoterLine
 
 INDENT = 2
 

@@ -1,5 +1,5 @@
 """`eco snapshot`: backups, for people. They are read from the store itself, so that no agent need run.
 
-`choosing` picks one of them, `listing` shows them, `bars` shows how far something is, `restoring` and
+`listing` shows them, `bars` shows how far something is, `restoring` and
 `saving` are the two slow ones, and `commands` is what the command line knows of it all.
 """

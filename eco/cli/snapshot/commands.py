@@ -11,7 +11,7 @@ from msgspec import Struct
 from eco.cli.console import Output, console, fail, say, say_json, warn
 from eco.cli.exits import Exit
 from eco.cli.options import DEFAULT, ConfigOption, OutputOption, configuration
-from eco.cli.snapshot import choosing, listing, restoring, saving, verifying
+from eco.cli.snapshot import listing, restoring, saving, verifying
 from eco.cli.snapshot.bars import bars
 from eco.cli.snapshot.store import archive, finished, ours
 from eco.cli.text import printable
@@ -20,6 +20,7 @@ from eco.core.model import ArchiveView, Snapshot
 from eco.errors import Refused
 from eco.etcd import install
 from eco.formats import plain
+from eco.snapshots import choosing
 
 snapshot = typer.Typer(no_args_is_help=True, help="Backups: list, verify, restore, take one now, encrypt them.")
 

@@ -7,9 +7,9 @@ from typing import TYPE_CHECKING, Any
 from rich.table import Table
 from rich.text import Text
 
-from eco.cli.snapshot.choosing import name_of, taken
 from eco.cli.text import printable
 from eco.formats import plain
+from eco.snapshots.choosing import name_of, taken
 from eco.status.brief import ago, size
 
 if TYPE_CHECKING:

@@ -8,12 +8,12 @@ from typing import TYPE_CHECKING
 
 from msgspec import Struct
 
-from eco.cli.snapshot import choosing
 from eco.cli.snapshot.bars import bars
 from eco.cli.snapshot.store import archive, ours
 from eco.core.model import Snapshot
 from eco.errors import Corrupt, Refused, Unavailable
 from eco.etcd import bolt
+from eco.snapshots import choosing
 from eco.snapshots.stages import in_thread
 
 if TYPE_CHECKING:
