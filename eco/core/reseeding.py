@@ -37,7 +37,7 @@ from eco.core.model import (
 )
 from eco.core.seeding import listed, obstacle_to_birth
 from eco.core.sight import Unknown
-from eco.core.steps import Adopt, Burn, Forfeit, Found, Freeze, Hold, Release, Restore, Step, Swap
+from eco.core.steps import Adopt, Burn, Forfeit, Found, Freeze, Hold, Lend, Release, Restore, Step, Swap
 from eco.core.survivors import (
     archive_of,
     best,
@@ -46,6 +46,7 @@ from eco.core.survivors import (
     data_sets,
     described,
     falls_short,
+    lender,
     no_source,
     ordered,
     reference,
@@ -156,7 +157,21 @@ def frozen(view: View, memory: Memory, policy: Policy) -> Step:
         return burn
     if not breach(view, frozenset(pledge.lost)) and not view.orders:
         return Burn(pledge.number, "no voter set is broken any more: burn the number that I am frozen for")
-    return claim(view, memory, policy)
+    return _lend(view) or claim(view, memory, policy)
+
+
+def _lend(view: View) -> Step | None:
+    """A log that has lost its database goes on from any other of its generation that it reaches back to (Raft 5.3)."""
+    asking = sorted(name for name, report in view.reports.items() if report.borrows == view.o.me)
+    if not asking or not view.lends:
+        return None
+    work, why = view.o.work, f"the log of {listed(asking)} needs a database to go on from"
+    if work.number == view.next_number and work.is_lending:
+        if work.busy:
+            return Hold(f"{why}: storing mine, {work.fraction:.0%}")
+        if work.not_before > view.o.now:
+            return Hold(f"{why}, and mine could not be stored: {work.failed}; next try soon")
+    return Lend(view.next_number, f"{why}: store mine as a snapshot")
 
 
 def outlived(view: View, memory: Memory) -> Burn | None:
@@ -186,7 +201,20 @@ def claim(view: View, memory: Memory, policy: Policy) -> Step:
     if turn != view.o.me:
         but = f"; {UNLISTED}" if view.presence(turn) is None else ""
         return Hold(f"{why}; {turn} founds generation {view.next_number} from {described(source)}{but}")
-    return make_ready(view, source, why, bump=not complete(view, memory) or isinstance(source, Snapshot))
+    step = make_ready(view, source, why, bump=not complete(view, memory) or isinstance(source, Snapshot))
+    return _borrowing(view, step) if isinstance(step, Restore) else step
+
+
+def _borrowing(view: View, step: Restore) -> Step:
+    """No log is given up while another survivor has a database that it may go on from: the one that would found."""
+    name = lender(view, step.source) if isinstance(step.source, DataSet) else ""
+    work = view.o.work
+    if not name or (work.number, work.source, work.borrows) != (step.number, reference(step.source), name):
+        return replace(step, lender=name)
+    way_out = f"see to that, or give up what only this node holds: stop eco here, eco recover --lost {view.o.me}"
+    hindrance = view.reports[name].hindrance
+    awaited = f"awaiting that of {name} ({hindrance}); {way_out}" if hindrance else f"awaiting that of {name}"
+    return Hold(f"{described(step.source)} goes on neither from a snapshot nor from its own database: {awaited}")
 
 
 def ahead(view: View, memory: Memory, policy: Policy) -> Step | None:
@@ -327,9 +355,14 @@ def _beaten(view: View, restored: Restored) -> int:
 
 
 def age(view: View, source: Snapshot) -> float | None:
-    """Seconds between the snapshot and the last moment at which its cluster may have served."""
-    seen, taken = instant(view.registry.alive.at if view.registry else ""), instant(source.taken_at)
-    return None if seen is None or taken is None else max(0.0, seen - taken) + UNHEARD
+    """Seconds between the snapshot and the last moment at which its cluster may have served. None where no time tells:
+    nor does that of one which was taken afterwards, of a member that had fallen behind."""
+    if view.registry is None:
+        return None
+    seen, taken = instant(view.registry.alive.at), instant(source.taken_at)
+    if seen is None or taken is None or (taken > seen and view.beaten(source.generation) > source.consistent_index):
+        return None
+    return max(0.0, seen - taken) + UNHEARD
 
 
 def chartered(view: View) -> Step | None:

@@ -320,6 +320,14 @@ def preceding(view: View, log: DataSet) -> tuple[Snapshot, ...] | None:
     return tuple(reversed([s for s in ours if not beyond(s, log)][-SPARES:]))
 
 
+def lender(view: View, log: DataSet) -> str:
+    """Of the other survivors of a log's generation that have not yet stored their database, the one with most, and last
+    who is hindered; "" where there is none. A snapshot that has more does not excuse one: it may be rotten."""
+    willing = {name: r for name, r in view.reports.items() if r.lends and r.frozen == view.next_number}
+    theirs = [s for s in data_sets(view) if s.holder in willing and (s.place, s.generation) == (MEMBER, log.generation)]
+    return max(theirs, key=lambda s: (not willing[s.holder].hindrance, _last(s))).holder if theirs else ""
+
+
 def highest_revision(view: View, number: int = 0, span: int = 0) -> int:
     """The highest key-value revision that anything tells of, in whatever generation: clients may have seen it. A
     recovery that starts below it would have watches wait in silence instead of being told (I8).
