@@ -600,10 +600,11 @@ class View:
 
     @property
     def overtaken(self) -> bool:
-        """A generation was founded from my side directory, and another one since, without me: mine will never start."""
-        side = self.disk.stamp.side if self.disk is not None else None
+        """A generation was founded from my side directory, and another one since, without me: mine will never start.
+        A swap that has begun is finished all the same, if it can be."""
+        side, whole = (self.disk.stamp.side, self.disk.restored is not None) if self.disk else (None, False)
         mine = self.charter_of(side.number) if side is not None else None
-        if side is None or mine is None or side.swapping:
+        if side is None or mine is None or (side.swapping and whole):
             return False
         return side.incarnation in {v.incarnation for v in mine.founders} and self.founded_since(side.number + 1)
 

@@ -194,6 +194,8 @@ def spoil(chaos: Chaos, machine: Machine, dice: random.Random, lasts: float) -> 
     files.unstartable = True
     files.rotten = dice.random() < 0.3  # noqa: PLR2004 - sometimes
     files.damage = dice.choice(("", "a log file is cut short"))
+    files.baseless = files.rotten and dice.random() < 0.7  # noqa: PLR2004 - mostly
+    files.begins = max(0, files.log.index - dice.choice((3, 30, 3000)))
     machine.power_on()
 
 

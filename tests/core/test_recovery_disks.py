@@ -273,6 +273,13 @@ def test_what_is_made_ready_again_has_to_hold_what_the_charter_promises(
     assert isinstance(settled(alone(mine(pledge=2, side=side, restored=less), charters=charters)).step, step)
 
 
+def test_a_swap_that_cannot_be_finished_is_given_up_once_a_newer_generation_is_founded() -> None:
+    side = replace(made_ready()[0], swapping=True)
+    charters = (founding(), reseeded(2, "a", side.incarnation), reseeded(3, "b", "ib3"))
+
+    assert isinstance(settled(alone(bare(side=side), charters=charters)).step, Forfeit)
+
+
 def test_plain_data_is_not_started_beside_a_store_that_has_lost_the_charter_that_was_seen() -> None:
     """It is a copy of another member's, and only the records told so."""
     copy = replace(mine(), stamp=bare().stamp, stamped=False, member_id="mb")
