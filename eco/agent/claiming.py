@@ -120,7 +120,7 @@ class Claiming(Struct, frozen=True):
         spares = preceding(view, step.source) if isinstance(step.source, DataSet) else ()
         wary = Holding.DAMAGED in {view.holding, *(report.holding for report in view.reports.values())}
         wary |= isinstance(source, Snapshot) and self._of_another_etcd(source)
-        await self.world.restoring.begin(Job(side, source, o.me, peer_url, beyond, spares, wary, step.lender))
+        await self.world.restoring.begin(Job(side, source, o.me, peer_url, beyond, spares, wary, step.loan))
         return f"generation {step.number} is being made ready from {side.source}"
 
     async def lend(self, step: Lend, o: Observation) -> str:

@@ -226,7 +226,7 @@ class Looker:
         reports = (sight.value for sight in peers.values() if isinstance(sight, Known))
         orders = registry.value.orders if isinstance(registry, Known) else ()
         listed = {(instance.name, instance.presence) for instance in self.known}
-        others = {(r.incarnation, r.holding, r.saving, r.lends) for r in reports}
+        others = {(r.incarnation, r.holding, r.saving, r.lent) for r in reports}
         return self.world.care.facts.saving, others, listed, orders
 
     async def _list(self) -> tuple[float, Sight[ArchiveView]]:

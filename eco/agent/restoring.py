@@ -35,7 +35,7 @@ if TYPE_CHECKING:
     from collections.abc import AsyncGenerator, Awaitable, Callable
     from pathlib import Path
 
-    from eco.core.model import Id, Side
+    from eco.core.model import Id, Loan, Side
     from eco.etcd import extract, restore
     from eco.etcd.install import Binaries
     from eco.ports import Archive, DataDirectory
@@ -145,7 +145,7 @@ class Job:
     the highest revision that clients may have seen, `spares` are snapshots that a data set's log may go on from,
     should its own database be garbage, None while they are not known. `wary`: etcd has died of somebody's data, which
     may have been made of this very source, or another version has written the snapshot; so nothing is made ready that
-    etcd was not seen to start on. `lender` is whose database is asked for where no spare will do.
+    etcd was not seen to start on. `loan` is the database that is asked for where no spare will do.
     """
 
     side: Side
@@ -155,7 +155,7 @@ class Job:
     beyond: int = field(default=0, compare=False)
     spares: tuple[Snapshot, ...] | None = field(default=(), compare=False)
     wary: bool = field(default=False, compare=False)
-    lender: str = field(default="", compare=False)
+    loan: Loan | None = field(default=None, compare=False)
 
 
 class Restoring:
@@ -255,10 +255,10 @@ class Restoring:
             self.fail(self._work.number, "", trouble)
         except Corrupt as fault:
             _logger.warning("My database is of no use to another log: %s", fault, extra={"event": "snapshot.failed"})
-            self._work = replace(self._work, busy=False, failed="", lent=True)
+            self._work = replace(self._work, busy=False, failed="", lent=(*self._work.lent, ""))
         else:
             _logger.info("My database is stored: %s.", stored.key, extra={"event": "snapshot.done", "key": stored.key})
-            self._work = replace(self._work, busy=False, failed="", lent=True)
+            self._work = replace(self._work, busy=False, failed="", lent=(*self._work.lent, stored.key))
         self._ended()
 
     async def _make(self, job: Job) -> None:
@@ -325,34 +325,37 @@ class Restoring:
             own = await self._sound(job, member, place)
         except (Corrupt, Unavailable) as fault:
             broken = isinstance(fault, Corrupt) or getattr(fault.__cause__, "errno", 0) == errno.EIO
-            if broken and (spared := await self._spared(job, member, place, job.lender)):
+            if broken and (spared := await self._spared(job, member, place, job.loan)):
                 return spared
             raise
-        lender = job.lender if own.how is How.RAW else ""  # else the log has gone on, up to an entry that etcd dies of
-        if own.kept_index >= own.last_index or (job.spares == () and not lender):
+        loan = job.loan if own.how is How.RAW else None  # else the log has gone on, up to an entry that etcd dies of
+        if own.kept_index >= own.last_index or (job.spares == () and loan is None):
             return own
         # A spare is tried in the same place, for the disk need not have room for two: what came before is gone then.
-        return await self._spared(job, member, place, lender) or await self._sound(job, member, place)
+        return await self._spared(job, member, place, loan) or await self._sound(job, member, place)
 
-    async def _spared(self, job: Job, member: Path, place: Path, lender: str) -> extract.Extracted | None:
+    async def _spared(self, job: Job, member: Path, place: Path, loan: Loan | None) -> extract.Extracted | None:
         """The whole log, gone on from the best snapshot that it does go on from; None where there is none.
 
-        Raises `Unavailable` instead while a `lender` has yet to store one.
+        Raises `Unavailable` instead while another may come: the `loan`, or one in the place of a rotten one.
         """
         if job.spares is None:
             raise Unavailable("its log does not go on from its database, and the snapshots are not known yet")
+        fetched = 0
         for snapshot in job.spares:
             try:
-                return await self._sound(job, member, place, await self._fetched(snapshot, place))
+                spare = await self._fetched(snapshot, place)
+                fetched += 1
+                return await self._sound(job, member, place, spare)
             except Corrupt as fault:
                 _logger.warning("%s does not go on from %s: %s", member, snapshot.key, fault)
             with explained(place):
                 (place / FETCHED).unlink(missing_ok=True)
-        if lender:
-            self._work = replace(self._work, borrows=lender)
-            raise Unavailable(
-                f"its log needs another database than its own or a snapshot: that of {lender} is asked for"
-            )
+        if loan is not None:
+            self._work = replace(self._work, borrows=loan)
+            raise Unavailable(f"its log needs another database: that of {loan.lender} is asked for")
+        if fetched < len(job.spares):
+            raise Unavailable("its log needs another database, and snapshots were rotten: others are looked for")
         return None
 
     async def _sound(self, job: Job, member: Path, place: Path, spare: Path | None = None) -> extract.Extracted:

@@ -526,13 +526,21 @@ class Disk(Struct, frozen=True):
         return () if self.stamp.swapping else self.aside
 
 
+class Loan(Struct, frozen=True):
+    """What a log without a database asks for: that of `lender`, who has stored it so many times `before`, in vain."""
+
+    lender: str
+    before: int = 0
+
+
 class Work(Struct, frozen=True):
     """The slow work beside the loop that makes a side directory ready; `number` 0 when none was begun.
 
     `stage` and `fraction` (0 to 1) say how far it is while `busy`; `failed` why it ended without success and
     `not_before` when it may be tried again; `hopeless` names the sources (places, keys) that gave nothing and never
     will. `gave` has the term and index of the last entry that came of a data set, where its log promised more.
-    `borrows` is whose database the source awaits; `lent` says that mine is in the store by now, or of no use.
+    `borrows` is the database that the source awaits; `lent` are the keys under which mine was stored for another's
+    log, "" where it was of no use.
     """
 
     number: int = 0
@@ -544,8 +552,8 @@ class Work(Struct, frozen=True):
     not_before: float = 0.0
     hopeless: Mapping[str, str] = field(default_factory=dict)
     gave: Mapping[str, tuple[int, int]] = field(default_factory=dict)
-    borrows: str = ""
-    lent: bool = False
+    borrows: Loan | None = None
+    lent: tuple[str, ...] = ()
 
     @property
     def is_lending(self) -> bool:
@@ -814,10 +822,12 @@ class Report(Struct, frozen=True):
     """What peers that are silent have told it that they hold, in this outage."""
     last_learners: tuple[str, ...] = ()
     """Who was a learner when it last saw a quorum serve."""
-    borrows: str = ""
+    borrows: Loan | None = None
     """Whose database its log awaits, which goes on neither from its own nor from a snapshot."""
     lends: bool = False
-    """It would store its frozen database for such a log, and has not done so yet."""
+    """It would store its frozen database for such a log."""
+    lent: tuple[str, ...] = ()
+    """The snapshots as which it has done so, for this claim."""
 
     @property
     def hindrance(self) -> str:

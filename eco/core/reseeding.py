@@ -25,6 +25,7 @@ from eco.core.model import (
     DataSet,
     Disk,
     Holding,
+    Loan,
     Loss,
     Origin,
     Presence,
@@ -47,7 +48,7 @@ from eco.core.survivors import (
     described,
     falls_short,
     is_last_word,
-    lender,
+    loan,
     no_source,
     ordered,
     reference,
@@ -163,7 +164,8 @@ def frozen(view: View, memory: Memory, policy: Policy) -> Step:
 
 def _lend(view: View) -> Step | None:
     """A log that has lost its database goes on from any other of its generation that it reaches back to (Raft 5.3)."""
-    asking = sorted(name for name, report in view.reports.items() if report.borrows == view.o.me)
+    mine = Loan(view.o.me, len(view.lent))
+    asking = sorted(name for name, report in view.reports.items() if report.borrows == mine)
     if not asking or not view.lends:
         return None
     work, why = view.o.work, f"the log of {listed(asking)} needs a database to go on from"
@@ -208,12 +210,12 @@ def claim(view: View, memory: Memory, policy: Policy) -> Step:
 
 def _borrowing(view: View, step: Restore) -> Step:
     """No log is given up while another survivor has a database that it may go on from: the one that would found."""
-    name = lender(view, step.source) if isinstance(step.source, DataSet) else ""
+    asked = loan(view, step.source) if isinstance(step.source, DataSet) else None
     work = view.o.work
-    if not name or (work.number, work.source, work.borrows) != (step.number, reference(step.source), name):
-        return replace(step, lender=name)
+    if asked is None or (work.number, work.source, work.borrows) != (step.number, reference(step.source), asked):
+        return replace(step, loan=asked)
     way_out = f"see to that, or give up what only this node holds: stop eco here, eco recover --lost {view.o.me}"
-    hindrance = view.reports[name].hindrance
+    name, hindrance = asked.lender, view.reports[asked.lender].hindrance
     awaited = f"awaiting that of {name} ({hindrance}); {way_out}" if hindrance else f"awaiting that of {name}"
     return Hold(f"{described(step.source)} goes on neither from a snapshot nor from its own database: {awaited}")
 

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, TypeAlias
 from msgspec import Struct
 
 if TYPE_CHECKING:
-    from eco.core.model import Charter, DataSet, Id, Join, Loss, Roster, Snapshot, Voter
+    from eco.core.model import Charter, DataSet, Id, Join, Loan, Loss, Roster, Snapshot, Voter
 
 
 class Hold(Struct, frozen=True):
@@ -59,13 +59,13 @@ class Release(Struct, frozen=True):
 class Restore(Struct, frozen=True):
     """Begin to make `eco/next/<number>/` ready from `source`, beside the loop: extract a data set or fetch a
     snapshot, restore it as a one-member cluster of mine, verify. `bump`: raise the revisions, mark them compacted.
-    `lender` is whose database to ask for, before a log is given up for want of one."""
+    `loan` is the database to ask for, before a log is given up for want of one."""
 
     number: int
     source: DataSet | Snapshot
     bump: bool
     because: str
-    lender: str = ""
+    loan: Loan | None = None
 
 
 class Lend(Struct, frozen=True):

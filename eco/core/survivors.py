@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
 
-from eco.core.model import MEMBER, Data, DataSet, Holding, Medium, Presence, Snapshot, Verdict
+from eco.core.model import MEMBER, Data, DataSet, Holding, Loan, Medium, Presence, Snapshot, Verdict
 from eco.core.quorum import broken_by, majority
 from eco.core.seeding import excused, listed
 from eco.core.sight import Known
@@ -322,21 +322,25 @@ def _last(source: DataSet | Snapshot, *, terms: bool = True) -> tuple[int, int, 
 
 
 def preceding(view: View, log: DataSet) -> tuple[Snapshot, ...] | None:
-    """The last few snapshots of a log's own generation that it may go on from, the best first; None while the
-    snapshots are not known."""
+    """The last few snapshots of a log's own generation that it may go on from, and those that were lent to it, the
+    best first; None while the snapshots are not known."""
     archive = archive_of(view)
     if archive is None:
         return None
-    ours = [s for s in archive.snapshots if s.generation == log.generation]
-    return tuple(reversed([s for s in ours if not beyond(s, log)][-SPARES:]))
+    ours = [s for s in reversed(archive.snapshots) if s.generation == log.generation and not beyond(s, log)]
+    lent = {key for report in view.reports.values() for key in report.lent}
+    return tuple(s for place, s in enumerate(ours) if place < SPARES or s.key in lent)
 
 
-def lender(view: View, log: DataSet) -> str:
-    """Of the other survivors of a log's generation that have not yet stored their database, the one with most, and last
-    who is hindered; "" where there is none. A snapshot that has more does not excuse one: it may be rotten."""
-    willing = {name: r for name, r in view.reports.items() if r.lends and r.frozen == view.next_number}
+def loan(view: View, log: DataSet) -> Loan | None:
+    """Of the other survivors of a log's generation whose database is not in the store, the one with most, and last who
+    is hindered; None where there is none. A snapshot that has more does not excuse one: it may be rotten."""
+    stored = {s.key for s in archive.snapshots} if (archive := archive_of(view)) else set()
+    frozen = (r for r in view.reports.values() if r.frozen == view.next_number)
+    willing = {r.name: r for r in frozen if r.lends and stored.isdisjoint(r.lent)}
     theirs = [s for s in data_sets(view) if s.holder in willing and (s.place, s.generation) == (MEMBER, log.generation)]
-    return max(theirs, key=lambda s: (not willing[s.holder].hindrance, _last(s))).holder if theirs else ""
+    first = max(theirs, key=lambda s: (not willing[s.holder].hindrance, _last(s)), default=None)
+    return Loan(first.holder, len(willing[first.holder].lent)) if first is not None else None
 
 
 def highest_revision(view: View, number: int = 0, span: int = 0) -> int:

@@ -47,6 +47,9 @@ from eco.core.sight import Known
 if TYPE_CHECKING:
     from collections.abc import Collection
 
+LOANS = 3
+"""Times that a database is stored for one claim, at most: a store that spoils them all is not filled with more."""
+
 
 class Evidence(Enum):
     """What is known of one voter's data set."""
@@ -705,10 +708,16 @@ class View:
         return pledge is not None and stopped and self.binds(pledge.number, self.generation)
 
     @property
+    def lent(self) -> tuple[str, ...]:
+        """As `Work.lent`, for the number that I have pledged my data for."""
+        pledge = self.disk.stamp.pledge if self.disk else None
+        return self.o.work.lent if pledge is not None and pledge.number == self.o.work.number else ()
+
+    @property
     def lends(self) -> bool:
-        """I have pledged my data, and its database was not yet stored for that number."""
-        pledge, work = self.disk.stamp.pledge if self.disk else None, self.o.work
-        return pledge is not None and not (work.lent and work.number == pledge.number)
+        """I have pledged my data, and would store its database for another's log."""
+        pledged = self.disk is not None and self.disk.stamp.pledge is not None
+        return pledged and all(self.lent) and len(self.lent) < LOANS
 
     def alive(self, voter: Voter) -> bool:
         """Whether this voter's etcd is seen to run."""

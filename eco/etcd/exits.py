@@ -44,6 +44,9 @@ _DAMAGED = re.compile(
 )
 _GO_DIES = re.compile(r"(?:panic|fatal error): (.+)")
 
+STUMBLED = ("fault", "runtime error")
+"""How the clause begins where Go has ended etcd over memory: a bug's doing, or a damaged database's."""
+
 UNEXPLAINED = "it exited with status"
 """How the clause begins where etcd has written no line that it died of."""
 

@@ -27,11 +27,12 @@ from typing import TYPE_CHECKING
 from msgspec import Struct
 
 from eco import clock
-from eco.core.model import MEMBER, Exit, Process, Running, Setup, Stopped
+from eco.core.model import DATABASE, MEMBER, Exit, Process, Running, Setup, Stopped
 from eco.core.setups import minor, renewals
 from eco.errors import Bug, Corrupt, Unavailable
+from eco.etcd import bolt
 from eco.etcd.copies import in_thread
-from eco.etcd.exits import judge
+from eco.etcd.exits import STUMBLED, judge
 from eco.etcd.flags import SIGNATURE
 from eco.etcd.log import Log
 from eco.etcd.marks import DIES_OF_V2, leave_v2_behind
@@ -297,6 +298,8 @@ class EtcdProcess:
         self._record = None
         self._log.follow()
         exit_, words = (Exit.ASKED, "") if self._asked else judge(status, self._log.last(), disk=_trouble(self._data))
+        if exit_ is Exit.CRASHED and words.startswith(STUMBLED) and (flaw := _flaw(self._data / MEMBER / DATABASE)):
+            exit_, words = Exit.DAMAGED, f"{words}: {flaw}"
         self._fail(exit_, words, record.setup)
         with suppress(OSError):
             (self._home / "etcd.pid").unlink()
@@ -354,6 +357,19 @@ def _is_at(descriptor: int, path: Path) -> bool:
         return os.path.samestat(os.fstat(descriptor), path.stat())
     except OSError:
         return False
+
+
+def _flaw(database: Path) -> str:
+    """Why a database that etcd has died on does not open; "" where it does, or is still to be written. Of a file that
+    is cut short etcd says nothing but "fault": it has mapped it."""
+    try:
+        if database.stat().st_size:
+            bolt.read(database)
+    except Corrupt as fault:
+        return str(fault)
+    except OSError:
+        pass
+    return ""
 
 
 def _trouble(data: Path) -> str:

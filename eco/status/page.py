@@ -314,6 +314,7 @@ def _report(o: Observation, d: Decision, holding: Holding, *, volume: str, waiti
         known_at=view.known_at,
         borrows=work.borrows,
         lends=view.lends,
+        lent=view.lent,
     )
 
 

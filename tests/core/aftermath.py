@@ -14,6 +14,7 @@ from eco.core.model import (
     Charter,
     Data,
     Disk,
+    Loan,
     Observation,
     Order,
     Origin,
@@ -47,7 +48,7 @@ def survivor() -> Observation:
 
 def asked_to_lend(o: Observation) -> Observation:
     """Every peer that reports awaits my database."""
-    asking = {n: Known(replace(s.value, borrows=o.me)) for n, s in o.peers.items() if isinstance(s, Known)}
+    asking = {n: Known(replace(s.value, borrows=Loan(o.me))) for n, s in o.peers.items() if isinstance(s, Known)}
     return replace(o, peers={**o.peers, **asking})
 
 

@@ -475,7 +475,7 @@ async def test_a_busy_port_is_called_one(nodes: tuple[Node, Node]) -> None:
     assert "bind: address already in use" in seen.words
 
 
-@pytest.mark.parametrize("harm", ["header", "page", "log"])
+@pytest.mark.parametrize("harm", ["header", "page", "cut", "log"])
 async def test_damaged_data_is_called_damaged(node: Node, harm: str) -> None:
     child = node.child()
     await node.start(child)
@@ -498,6 +498,8 @@ def damage(member: Path, harm: str) -> None:
             content[:8192] = bytes(8192)
         case "page":
             content[8192:] = b"\x5a" * len(content[8192:])
+        case "cut":
+            del content[8192:]
         case _:
             content[120] ^= 1
     file.write_bytes(content)

@@ -652,7 +652,7 @@ FOUND = (
     mutant(
         "found: a log is dropped for an old database of its own",
         "eco/agent/restoring.py",
-        "if own.kept_index >= own.last_index or (job.spares == () and not lender):",
+        "if own.kept_index >= own.last_index or (job.spares == () and loan is None):",
         "if True:",
         "tests/agent/test_agent_restoring_for_real.py::test_a_log_whose_database_is_too_old_or_unreadable_goes_on_from_a_snapshot",
     ),
@@ -1215,15 +1215,29 @@ FOUND = (
     mutant(
         "found: no database is borrowed",
         "eco/agent/restoring.py",
-        "        if lender:\n",
+        "        if loan is not None:\n",
         "        if False:\n",
         "tests/sim/test_lent_databases.py::test_nothing_is_lost_however_slow_the_store_is",
     ),
     mutant(
         "found: a lent database is not listed before the log is tried again",
         "eco/agent/look.py",
-        "r.saving, r.lends)",
+        "r.saving, r.lent)",
         "r.saving)",
         "tests/sim/test_lent_databases.py::test_nothing_is_lost_however_slow_the_store_is",
+    ),
+    mutant(
+        "found: a log is given up over rotten snapshots",
+        "eco/agent/restoring.py",
+        "if fetched < len(job.spares):",
+        "if False:",
+        "tests/sim/test_lent_databases.py::test_no_number_of_rotten_snapshots_hides_a_sound_database",
+    ),
+    mutant(
+        "found: a database is lent once only",
+        "eco/core/view.py",
+        "len(self.lent) < LOANS",
+        "not self.lent",
+        "tests/sim/test_lent_databases.py::test_a_lent_database_that_is_lost_in_the_store_is_asked_for_again",
     ),
 )

@@ -6,6 +6,8 @@ from typing import TYPE_CHECKING
 
 import pytest
 
+from eco.core.model import MEMBER
+from eco.core.survivors import SPARES
 from eco.sim.stage import Stage, healthy
 from tests.sim.stories import AVAILABLE, INSTANT, LONG, WELL, destroy, followers, founded, frozen, leader, told, wipe
 
@@ -88,6 +90,45 @@ def test_who_cannot_store_it_is_awaited_and_says_why(trouble: str) -> None:
         await stage.until(founded(2), WELL, "founded")
 
     told("abc", story, policy=AVAILABLE)
+
+
+@pytest.mark.parametrize("fate", ["rots", "is deleted"])
+def test_a_lent_database_that_is_lost_in_the_store_is_asked_for_again(fate: str) -> None:
+    async def story(stage: Stage) -> None:
+        longest, _ = await bereave(stage)
+        before = set(stage.judge.stored)
+        await stage.until(lambda _: set(stage.judge.stored) > before, WELL, "it is stored", every=INSTANT)
+        (lent,) = set(stage.judge.stored) - before
+
+        if fate == "rots":
+            stage.rot(lent)
+        else:
+            stage.store.objects = {k: v for k, v in stage.store.objects.items() if lent.split(".")[0] not in k}
+
+        await stage.until(founded(2), WELL, "founded")
+        assert stage.judge.charters[2].by == longest.name
+
+    told("abc", story)
+
+
+@pytest.mark.parametrize("alone", [False, True])
+def test_no_number_of_rotten_snapshots_hides_a_sound_database(*, alone: bool) -> None:
+    """That is the lent one; or without a lender, an older snapshot."""
+
+    async def story(stage: Stage) -> None:
+        longest, behind = await bereave(stage, lag=600)
+        kept = sorted(stage.snapshots)
+        assert len(kept) > 3 * SPARES
+        for key in kept[4 if alone else 0 :]:
+            stage.rot(key)
+        if alone:
+            wipe(behind)
+
+        await stage.until(founded(2), WELL, "founded")
+
+        assert (stage.judge.charters[2].by, stage.judge.charters[2].source) == (longest.name, MEMBER)
+
+    told("abc", story, snapshots_every=60)
 
 
 def test_who_is_paused_is_not_asked_before_another() -> None:
