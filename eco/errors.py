@@ -46,5 +46,9 @@ class Refused(EcoError):
     """The other side understood and said no, or the vetting did."""
 
 
+class RecordsOnly(Refused):
+    """The store is of a kind that holds no snapshots: no person can have it take one."""
+
+
 class Bug(EcoError):
     """A promise between our own parts was broken; crash and be seen."""

@@ -21,7 +21,7 @@ from typing import TYPE_CHECKING, ClassVar
 
 import msgspec
 
-from eco.errors import Corrupt, Refused, Unavailable
+from eco.errors import Corrupt, RecordsOnly, Unavailable
 from eco.settings import Form
 from providers.kube_api import CONFLICT, NOT_FOUND, SETTINGS, Api, Meta, Slims
 from snapshot.keys import folder, is_original, named
@@ -124,14 +124,14 @@ class ConfigMaps:
             raise Unavailable(f"{key} was written by somebody else just now")
 
     async def upload(self, parts: AsyncIterator[bytes], key: Callable[[], str]) -> bool:
-        """As `eco.ports.Store.upload`; `Refused` for snapshots, and for more than a ConfigMap holds."""
+        """As `eco.ports.Store.upload`; `RecordsOnly` for snapshots, and for more than a ConfigMap holds."""
         gathered = bytearray()
         async for part in parts:
             gathered += part
             if len(gathered) > LIMIT:
-                raise Refused(NO_BACKUPS)
+                raise RecordsOnly(NO_BACKUPS)
         if "/snapshots/" in (name := key()):
-            raise Refused(NO_BACKUPS)
+            raise RecordsOnly(NO_BACKUPS)
         return await self.create(name, bytes(gathered))
 
     async def download(self, key: str) -> AsyncGenerator[bytes]:

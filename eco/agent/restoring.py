@@ -27,7 +27,7 @@ from msgspec import Struct
 from msgspec.structs import replace
 
 from eco.core.model import DATABASE, MEMBER, Restored, Snapshot, Work
-from eco.errors import Corrupt, Refused, Unavailable
+from eco.errors import Corrupt, RecordsOnly, Refused, Unavailable
 from eco.etcd import bolt
 from eco.etcd.durable import exists, explained
 
@@ -251,11 +251,11 @@ class Restoring:
             db = await self._tools.own_database(self._data.place(MEMBER) / "member", whose)
             size = max(_size(db), 1)
             stored = await save(streamed(db), progress=lambda came: self._tell("store", came / size))
+        except (Corrupt, RecordsOnly) as fault:
+            _logger.warning("My database cannot be lent: %s", fault, extra={"event": "snapshot.failed"})
+            self._work = replace(self._work, busy=False, failed="", lent=(*self._work.lent, ""))
         except (Unavailable, Refused) as trouble:
             self.fail(self._work.number, "", trouble)
-        except Corrupt as fault:
-            _logger.warning("My database is of no use to another log: %s", fault, extra={"event": "snapshot.failed"})
-            self._work = replace(self._work, busy=False, failed="", lent=(*self._work.lent, ""))
         else:
             _logger.info("My database is stored: %s.", stored.key, extra={"event": "snapshot.done", "key": stored.key})
             self._work = replace(self._work, busy=False, failed="", lent=(*self._work.lent, stored.key))
@@ -337,25 +337,29 @@ class Restoring:
     async def _spared(self, job: Job, member: Path, place: Path, loan: Loan | None) -> extract.Extracted | None:
         """The whole log, gone on from the best snapshot that it does go on from; None where there is none.
 
-        Raises `Unavailable` instead while another may come: the `loan`, or one in the place of a rotten one.
+        Raises `Unavailable` instead while another may come: the `loan`, one that was not to be had, or one in the
+        place of a rotten one.
         """
         if job.spares is None:
             raise Unavailable("its log does not go on from its database, and the snapshots are not known yet")
-        fetched = 0
+        missed = ""
         for snapshot in job.spares:
             try:
                 spare = await self._fetched(snapshot, place)
-                fetched += 1
+            except (Corrupt, Unavailable, Refused) as fault:
+                missed = str(fault)
+                continue
+            try:
                 return await self._sound(job, member, place, spare)
             except Corrupt as fault:
                 _logger.warning("%s does not go on from %s: %s", member, snapshot.key, fault)
             with explained(place):
                 (place / FETCHED).unlink(missing_ok=True)
         if loan is not None:
-            self._work = replace(self._work, borrows=loan)
+            self._work = replace(self._work, borrows=loan, asked_at=self._now())
             raise Unavailable(f"its log needs another database: that of {loan.lender} is asked for")
-        if fetched < len(job.spares):
-            raise Unavailable("its log needs another database, and snapshots were rotten: others are looked for")
+        if missed:
+            raise Unavailable(f"its log needs another database, and not all were tried: {missed}")
         return None
 
     async def _sound(self, job: Job, member: Path, place: Path, spare: Path | None = None) -> extract.Extracted:

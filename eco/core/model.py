@@ -539,8 +539,8 @@ class Work(Struct, frozen=True):
     `stage` and `fraction` (0 to 1) say how far it is while `busy`; `failed` why it ended without success and
     `not_before` when it may be tried again; `hopeless` names the sources (places, keys) that gave nothing and never
     will. `gave` has the term and index of the last entry that came of a data set, where its log promised more.
-    `borrows` is the database that the source awaits; `lent` are the keys under which mine was stored for another's
-    log, "" where it was of no use.
+    `borrows` is the database that the source awaits, since `asked_at`; `lent` are the keys under which mine was stored
+    for another's log, "" where it cannot be.
     """
 
     number: int = 0
@@ -553,6 +553,7 @@ class Work(Struct, frozen=True):
     hopeless: Mapping[str, str] = field(default_factory=dict)
     gave: Mapping[str, tuple[int, int]] = field(default_factory=dict)
     borrows: Loan | None = None
+    asked_at: float = 0.0
     lent: tuple[str, ...] = ()
 
     @property

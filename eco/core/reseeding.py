@@ -205,17 +205,20 @@ def claim(view: View, memory: Memory, policy: Policy) -> Step:
         but = f"; {UNLISTED}" if view.presence(turn) is None else ""
         return Hold(f"{why}; {turn} founds generation {view.next_number} from {described(source)}{but}")
     step = make_ready(view, source, why, bump=not complete(view, memory) or isinstance(source, Snapshot))
-    return _borrowing(view, step) if isinstance(step, Restore) else step
+    return _borrowing(view, step, policy) if isinstance(step, Restore) else step
 
 
-def _borrowing(view: View, step: Restore) -> Step:
-    """No log is given up while another survivor has a database that it may go on from: the one that would found."""
+def _borrowing(view: View, step: Restore, policy: Policy) -> Step:
+    """No log is given up while another survivor has a database that it may go on from. One that is hindered is
+    awaited as a silent voter is."""
     asked = loan(view, step.source) if isinstance(step.source, DataSet) else None
     work = view.o.work
     if asked is None or (work.number, work.source, work.borrows) != (step.number, reference(step.source), asked):
         return replace(step, loan=asked)
-    way_out = f"see to that, or give up what only this node holds: stop eco here, eco recover --lost {view.o.me}"
     name, hindrance = asked.lender, view.reports[asked.lender].hindrance
+    if hindrance and not policy.recovery_waits and view.o.now - work.asked_at >= policy.recovery_patience:
+        return step
+    way_out = f"see to that, or give up the data of {name} or of {view.o.me}: stop eco there, eco recover --lost NAME"
     awaited = f"awaiting that of {name} ({hindrance}); {way_out}" if hindrance else f"awaiting that of {name}"
     return Hold(f"{described(step.source)} goes on neither from a snapshot nor from its own database: {awaited}")
 
@@ -339,7 +342,8 @@ def loss(view: View, side: Side, restored: Restored, source: DataSet | Snapshot)
     if seconds is not None:
         says += f": up to {seconds:.0f} s of them, or more if it served on without the store"
     if isinstance(source, Snapshot) and not until and is_last_word(view, source):
-        says += "; none is known of, and none is lost if all nodes were stopped in order and have not served since"
+        says += "; none is known of, and none is lost if the last node to stop has logged this as its final snapshot"
+        says += " and none has served since"
     if unsure := _unsure(view, restored, source):
         says += f"; so may up to {unsure} of the writes before it, if another leader had replaced the end of this log"
     says += f"; {restored.dropped}" if restored.dropped else ""
@@ -364,13 +368,15 @@ def _beaten(view: View, restored: Restored) -> int:
 
 def age(view: View, source: Snapshot) -> float | None:
     """Seconds between the snapshot and the last moment at which its cluster may have served. None where no time tells:
-    nor does that of one which was taken afterwards, of a member that had fallen behind."""
+    nor does that of one which was taken afterwards, of a member that had fallen behind, or may have been so."""
     if view.registry is None:
         return None
-    seen, taken = instant(view.registry.alive.at), instant(source.taken_at)
-    if seen is None or taken is None or (taken > seen and view.beaten(source.generation) > source.consistent_index):
+    beat = view.registry.alive
+    seen, taken = instant(beat.at), instant(source.taken_at)
+    if seen is None or taken is None or source.generation < beat.generation:
         return None
-    return max(0.0, seen - taken) + UNHEARD
+    lagged = taken > seen and view.beaten(source.generation) > source.consistent_index
+    return None if lagged else max(0.0, seen - taken) + UNHEARD
 
 
 def chartered(view: View) -> Step | None:

@@ -6,7 +6,7 @@ import asyncio
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, ClassVar
 
-from eco.errors import Refused, Unavailable
+from eco.errors import RecordsOnly, Refused, Unavailable
 
 if TYPE_CHECKING:
     import random
@@ -39,6 +39,8 @@ class Objects:
     denied: set[str] = field(default_factory=set)
     down: str = ""
     full: bool = False
+    records_only: bool = False
+    """It holds no snapshots, as ConfigMaps do."""
     shaky: float = 0.0
     mute: bool = False
     delay: tuple[float, float] = (0.002, 0.03)
@@ -138,6 +140,8 @@ class StageStore:
     async def upload(self, parts: AsyncIterator[bytes], key: Callable[[], str]) -> bool:
         """As `Store.upload`."""
         gathered = [part async for part in parts]
+        if self._objects.records_only:
+            raise RecordsOnly("this store holds no snapshots")
         if self._objects.upload:
             await asyncio.sleep(self._objects.upload)
         return await self.create(key(), b"".join(gathered))

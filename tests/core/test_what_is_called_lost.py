@@ -29,7 +29,7 @@ def said(source: Snapshot = LAST, archive: ArchiveView = ARCHIVE, alive: Beat = 
 def test_where_no_later_write_is_known_of_the_condition_is_told() -> None:
     """The risk comes first: a crash just after a snapshot leaves the same traces as a stop in order."""
     assert said().startswith("writes after revision 40 (raft index 50) may be lost")
-    assert "none is lost if all nodes were stopped in order" in said()
+    assert "none is lost if the last node to stop has logged this as its final snapshot" in said()
 
 
 @pytest.mark.parametrize(
@@ -47,6 +47,11 @@ def test_where_no_later_write_is_known_of_the_condition_is_told() -> None:
 def test_with_any_sign_of_more_it_is_not(facts: dict[str, Any]) -> None:
     assert said(**facts).startswith("writes after revision 40 (raft index 50) may be lost")
     assert "none is" not in said(**facts)
+
+
+def test_no_seconds_are_told_of_a_snapshot_that_may_have_been_lent_to_the_next_generation() -> None:
+    assert "up to 60 s" in said()
+    assert "up to" not in said(alive=replace(BEAT, generation=2))
 
 
 def test_the_end_of_a_log_that_nobody_confirmed_is_told_all_the_same() -> None:

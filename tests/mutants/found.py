@@ -1229,7 +1229,7 @@ FOUND = (
     mutant(
         "found: a log is given up over rotten snapshots",
         "eco/agent/restoring.py",
-        "if fetched < len(job.spares):",
+        "if missed:",
         "if False:",
         "tests/sim/test_lent_databases.py::test_no_number_of_rotten_snapshots_hides_a_sound_database",
     ),

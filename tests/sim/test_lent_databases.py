@@ -89,7 +89,28 @@ def test_who_cannot_store_it_is_awaited_and_says_why(trouble: str) -> None:
 
         await stage.until(founded(2), WELL, "founded")
 
-    told("abc", story, policy=AVAILABLE)
+    told("abc", story)
+
+
+@pytest.mark.parametrize("hindrance", ["it is paused", "the store holds records only"])
+def test_a_database_that_does_not_come_is_not_awaited_for_ever(hindrance: str) -> None:
+    """A pause is a person's to end, unless the cluster is to be available first; ConfigMaps stay what they are."""
+    paused = "paused" in hindrance
+
+    async def story(stage: Stage) -> None:
+        stage.store.records_only = not paused
+        longest, nearest = await bereave(stage)
+        (last,) = {*stage.machines.values()} - {longest, nearest}
+        assert longest.volume.files is not None
+        longest.volume.files.begins = 1 << 30
+        await stage.until(frozen(last), WELL, "frozen", every=INSTANT)
+
+        last.set_paused(paused=paused)
+
+        await stage.until(founded(2), WELL + AVAILABLE.recovery_patience * paused, "founded")
+        assert stage.judge.charters[2].by == nearest.name
+
+    told("abcde", story, loses=True, policy=AVAILABLE if paused else None)
 
 
 @pytest.mark.parametrize("fate", ["rots", "is deleted"])
