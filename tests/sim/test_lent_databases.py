@@ -42,15 +42,17 @@ def said(machine: Machine) -> str:
     return machine.agent.decision.because if machine.agent and machine.agent.decision else ""
 
 
-@pytest.mark.parametrize(("upload", "listing"), [(0, 0), (400, 0), (0, 20)])
+@pytest.mark.parametrize(("upload", "listing"), [(0, 0), (400, 0), (0, 20), (3, 0), (7, 3)])
 def test_nothing_is_lost_however_slow_the_store_is(upload: float, listing: float) -> None:
     async def story(stage: Stage) -> None:
         longest, behind = await bereave(stage)
         stage.store.upload, stage.store.listing = upload, listing
+        before = len(stage.judge.stored)
 
         await stage.until(founded(2), WELL + upload, "founded")
 
         assert stage.judge.charters[2].by == longest.name
+        assert len(stage.judge.stored) == before + 1, "it is stored once"
         await stage.until(healthy(sorted((longest.name, behind.name))), WELL, "well")
 
     told("abc", story)
