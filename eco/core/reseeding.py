@@ -205,10 +205,10 @@ def claim(view: View, memory: Memory, policy: Policy) -> Step:
         but = f"; {UNLISTED}" if view.presence(turn) is None else ""
         return Hold(f"{why}; {turn} founds generation {view.next_number} from {described(source)}{but}")
     step = make_ready(view, source, why, bump=not complete(view, memory) or isinstance(source, Snapshot))
-    return _borrowing(view, step, policy) if isinstance(step, Restore) else step
+    return _borrowing(view, step, memory, policy) if isinstance(step, Restore) else step
 
 
-def _borrowing(view: View, step: Restore, policy: Policy) -> Step:
+def _borrowing(view: View, step: Restore, memory: Memory, policy: Policy) -> Step:
     """No log is given up while another survivor has a database that it may go on from. One that is hindered is
     awaited as a silent voter is."""
     asked = loan(view, step.source) if isinstance(step.source, DataSet) else None
@@ -216,7 +216,8 @@ def _borrowing(view: View, step: Restore, policy: Policy) -> Step:
     if asked is None or (work.number, work.source, work.borrows) != (step.number, reference(step.source), asked):
         return replace(step, loan=asked)
     name, hindrance = asked.lender, view.reports[asked.lender].hindrance
-    if hindrance and not policy.recovery_waits and view.o.now - work.asked_at >= policy.recovery_patience:
+    waited = min(view.o.now - work.asked_at, memory.watched(view.o.now))  # without the store nobody can lend
+    if hindrance and not policy.recovery_waits and waited >= policy.recovery_patience:
         return step
     way_out = f"see to that, or give up the data of {name} or of {view.o.me}: stop eco there, eco recover --lost NAME"
     awaited = f"awaiting that of {name} ({hindrance}); {way_out}" if hindrance else f"awaiting that of {name}"

@@ -94,6 +94,21 @@ def test_who_cannot_store_it_is_awaited_and_says_why(trouble: str) -> None:
     told("abc", story)
 
 
+def test_the_time_in_which_the_store_is_away_for_all_is_not_held_against_the_lender() -> None:
+    async def story(stage: Stage) -> None:
+        _, behind = await bereave(stage)
+        stage.store.upload = 30
+        await stage.until(lambda _: "storing mine" in said(behind), WELL, "it is being stored")
+
+        stage.store.down = "503"
+        await stage.for_seconds(2 * AVAILABLE.recovery_patience)
+        stage.store.down = ""
+
+        await stage.until(founded(2), WELL, "founded")
+
+    told("abc", story, policy=AVAILABLE)
+
+
 @pytest.mark.parametrize("hindrance", ["it is paused", "the store holds records only"])
 def test_a_database_that_does_not_come_is_not_awaited_for_ever(hindrance: str) -> None:
     """A pause is a person's to end, unless the cluster is to be available first; ConfigMaps stay what they are."""
