@@ -67,7 +67,7 @@ _OWNER = "cluster.json"
 _DEED = "owner.json"
 _BEAT = "alive.json"
 _MANIFEST = re.compile(r"snapshots/([0-9]{8})/[0-9a-f]{16}-.+\.json")
-_BACKUP = re.compile(rf"{_MANIFEST.pattern}|snapshots/[0-9]+/.+\.db\.zst")
+BACKUP = re.compile(rf"{_MANIFEST.pattern}|snapshots/[0-9]+/.+\.db\.zst")
 """Without a charter, data that lacks its manifest is no upload that was cut short: somebody has brought it there."""
 _CHARTER = re.compile(r"charters/([0-9]{8})\.json")
 _GREETING = re.compile(r"greetings/([^/]+)\.json")
@@ -174,7 +174,7 @@ class Registry:
             charters=charters,
             rosters=await self._rosters(keys, _founded(charters)),
             greetings={greeting.incarnation: greeting.nonce for greeting in greetings},
-            snapshots=any(map((_MANIFEST if charters else _BACKUP).fullmatch, keys))
+            snapshots=any(map((_MANIFEST if charters else BACKUP).fullmatch, keys))
             or await self._has_foreign(charters),
             lived=0 if charters else max((int(ours[1]) for ours in map(_MANIFEST.fullmatch, keys) if ours), default=0),
             past=await self._past(keys, charters),

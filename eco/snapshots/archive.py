@@ -28,6 +28,7 @@ from msgspec.structs import replace
 from eco.core.model import ArchiveView, Seal, Snapshot
 from eco.errors import Bug, Corrupt, Refused, Unavailable
 from eco.formats import Newer, dump, parse
+from eco.registry import BACKUP
 from eco.snapshots import naming, reading, sealing
 from eco.snapshots.keys import KeyFiles
 from eco.snapshots.writing import Writing
@@ -108,7 +109,7 @@ class Archive:
     def _stray(self, keys: frozenset[str]) -> str:
         """The last object that may be part of a snapshot, and belongs to no manifest that was read."""
         manifests = self._known.keys() | self._broken.keys()
-        return max(filter(naming.may_be_part, keys - manifests - {*map(naming.beside, manifests)}), default="")
+        return max(filter(BACKUP.fullmatch, keys - manifests - {*map(naming.beside, manifests)}), default="")
 
     def _readers(self, keys: frozenset[str]) -> dict[str, tuple[str, datetime]]:
         """What says that a snapshot is read: which, and since when."""

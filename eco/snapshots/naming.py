@@ -31,7 +31,6 @@ NEWEST = f"{FOLDER}newest.json"
 
 _DATA, _MANIFEST = ".db.zst", ".json"
 _NAME = re.compile(r"snapshots/[0-9]{8}/[0-9a-f]{16}-([0-9]{8}t[0-9]{6}z)-[a-z0-9._=-]{1,63}(\.db\.zst|\.json)")
-_PART = re.compile(r"snapshots/([0-9]{8}/[0-9a-f]{16}-.+\.json|[0-9]+/.+\.db\.zst)")
 _READER = re.compile(r"(snapshots/[0-9]{8}/[0-9a-f]{16}-[^/]+)\.reader-([0-9]{8}t[0-9]{6}z)-[0-9a-f]{8}")
 _ORIGINAL = re.compile(r".+_([0-9a-f]{16})_etcd\.backup", re.DOTALL)
 _TIME = "%Y%m%dt%H%M%Sz"
@@ -92,11 +91,6 @@ def is_data(key: str) -> bool:
 def is_manifest(key: str) -> bool:
     """Whether the key is one of a manifest."""
     return bool(_NAME.fullmatch(key)) and key.endswith(_MANIFEST)
-
-
-def may_be_part(key: str) -> bool:
-    """Whether the key looks like one of a snapshot, which a person may have renamed. The registry goes by the same."""
-    return bool(_PART.fullmatch(key))
 
 
 def manifest_key(key: str) -> str:

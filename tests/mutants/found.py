@@ -631,7 +631,7 @@ FOUND = (
     mutant(
         "found: an empty cluster is born beside backups without manifests",
         "eco/registry/__init__.py",
-        "_MANIFEST if charters else _BACKUP",
+        "_MANIFEST if charters else BACKUP",
         "_MANIFEST",
         "tests/registry/test_registry_records.py::test_data_without_a_manifest_tells_of_an_earlier_cluster_where_no_charter_does",
     ),
