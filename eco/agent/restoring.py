@@ -29,7 +29,7 @@ from msgspec.structs import replace
 from eco.core.model import DATABASE, MEMBER, Restored, Snapshot, Work
 from eco.errors import Corrupt, RecordsOnly, Refused, Unavailable
 from eco.etcd import bolt
-from eco.etcd.durable import exists, explained
+from eco.etcd.durable import explained
 
 if TYPE_CHECKING:
     from collections.abc import AsyncGenerator, Awaitable, Callable
@@ -73,7 +73,7 @@ class Tools(Protocol):
         """See that etcd starts on a database, once restored. One below `into` is used up; nothing is left there."""
 
     async def own_database(self, member: Path, whose: Id) -> Path:
-        """The database of a data set as it lies there, if every page of it is sound, and it is that member's."""
+        """The fullest database of a data set as it lies there, if all its pages are sound, and it is that member's."""
 
 
 class EtcdTools(Struct, frozen=True):
@@ -126,11 +126,10 @@ class EtcdTools(Struct, frozen=True):
     async def own_database(self, member: Path, whose: Id) -> Path:
         """As `Tools.own_database`."""
         from eco.etcd.copies import in_thread  # noqa: PLC0415 - see above
+        from eco.etcd.extract import fullest  # noqa: PLC0415 - see above
 
-        db = member / DATABASE
+        db, _ = await in_thread("reading the database", fullest, member / "snap")
         with explained(db):
-            if not exists(db):
-                raise Corrupt(f"there is no {db}")
             told = await in_thread("checking", bolt.check, db)
             if not (whose and told.consistent_index) or bolt.is_foreign(db, told, whose):
                 raise Corrupt(f"{db} is empty, or not known to be this member's")

@@ -35,7 +35,6 @@ from eco.core.instants import instant
 from eco.core.membership import successor
 from eco.core.model import MEMBER, Data, Intent, News, Standing
 from eco.core.steps import MoveLeader, Stop
-from eco.core.stopping import unremovable
 from eco.core.view import View, view_of
 from eco.errors import ConfigError, Corrupt, Refused, Unavailable
 from eco.status.api import Asked, StatusApi
@@ -379,10 +378,6 @@ class Agent:
         self._loop.ask_to_stop()
 
     async def _leave(self) -> str:
-        """Raises `Refused` where it would end as a voter, which the others would go on counting."""
-        o, _ = self._last or (None, None)
-        if o is not None and o.intent.leaving_since is None and (why := unremovable(view_of(o))):
-            raise Refused(f"{why}: this node stays; ask again when the store is back")
         return self._loop.ask_to_leave()
 
     async def _defragment(self) -> str:

@@ -152,7 +152,7 @@ class Memory(Struct, frozen=True):
     slow_since: float | None = None
     """Since when my etcd has led with a slow disk."""
     needed: float | None = None
-    """When I last stayed for the others' quorum, although I was asked to leave."""
+    """When I was last `stopping.detained`, although I was asked to leave."""
     let_go: frozenset[str] = frozenset()
     """As the leader's agent: who had its turn, and has not been seen to run since it stopped."""
 

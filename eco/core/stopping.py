@@ -265,7 +265,15 @@ def unremovable(view: View) -> str:
 
 def needed_at(view: View, memory: Memory) -> float | None:
     """What to remember as `Memory.needed`."""
-    return view.o.now if view.o.intent.leaving_since is not None and indispensable(view) else memory.needed
+    return view.o.now if view.o.intent.leaving_since is not None and detained(view) else memory.needed
+
+
+def detained(view: View) -> str:
+    """Why a node that was asked to leave stays: its end as a voter would cost the others quorum, or reserve."""
+    if indispensable(view):
+        return "the others have no quorum without this node: it stays until they have"
+    why = unremovable(view)
+    return f"{why}: this node stays until it can be" if why else ""
 
 
 def indispensable(view: View) -> bool:

@@ -110,7 +110,7 @@ async def extract(  # noqa: PLR0913 - what to read, where to, with what, and who
     """
     await in_thread("clearing", Durable(on_effect).clear, "extract", into)
     progress("read", 0.0)
-    base = await in_thread("reading the database", _base, member / "snap", spare)
+    base = await in_thread("reading the database", fullest, member / "snap", spare)
     work = _Work(member, *base, into, binaries, progress, on_effect, applying)
     extracted = await work.best()
     if spare is not None and extracted.how not in {How.WHOLE, How.APPLIED}:
@@ -321,7 +321,7 @@ def _read(database: Path) -> Database:
         return bolt.read(database)
 
 
-def _base(directory: Path, spare: Path | None) -> tuple[Path, Database]:
+def fullest(directory: Path, spare: Path | None = None) -> tuple[Path, Database]:
     """The spare database, else the one that holds most: etcd's own, or one that a leader sent and that was not yet put
     in its place. That one counts only where every page of it is sound: it must not hide the other.
 

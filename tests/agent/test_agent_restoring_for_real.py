@@ -263,6 +263,27 @@ def processes() -> list[str]:
     return subprocess.run(["ps", "-Ao", "args"], check=True, capture_output=True, text=True).stdout.splitlines()
 
 
+async def test_a_database_that_a_leader_has_sent_is_lent_in_place_of_an_older_one(
+    etcd_binaries: Binaries, addresses: Addresses, tmp_path: Path
+) -> None:
+    (server,), client, stored = founders(etcd_binaries.etcd, addresses.several(1), tmp_path), EtcdClient(), Stored()
+    member, states = server.directory / "member", []
+    database = member / "snap" / "db"
+    for key in ("early", "late"):
+        async with serving([server], client):
+            await stored.put(server, key)
+            await wait_until(lambda key=key: key.encode() in database.read_bytes(), 10, "it is in the database")
+            whose = (await client.status(server.urls)).member_id
+        states.append(database.read_bytes())
+    await stored.close()
+    sent = database.rename(database.with_name(f"{bolt.read(database).consistent_index:016x}.snap.db"))
+    database.write_bytes(states[0])
+
+    lent = await EtcdTools(etcd_binaries, 1000).own_database(member, whose)
+
+    assert lent == sent
+
+
 async def test_a_database_is_lent_only_where_it_is_sound_and_the_members_own(
     etcd_binaries: Binaries, addresses: Addresses, tmp_path: Path
 ) -> None:

@@ -31,13 +31,13 @@ def test_a_voter_does_not_leave_until_the_store_is_back(new_fleet: Callable[...,
     fleet.lose_store()
     eventually(lambda: "registry" in c.status()["unknown"], WAITS, "it misses the store")
 
-    refused = leave(c)
+    asked = leave(c)
 
-    assert refused.returncode == 1
-    assert "no voter is removed while the store cannot be asked" in " ".join(refused.stderr.split())
-    assert not c.status()["leaving"]
+    assert asked.returncode == 0
+    assert "no voter is removed while the store cannot be asked" in " ".join(asked.stdout.split())
+    eventually(lambda: "the store cannot be asked" in c.status()["because"], WAITS, "it says what it awaits")
+    assert [row["name"] for row in a.status()["members"]] == ["a", "b", "c"]
+    assert c.status()["serving"]
     fleet.find_store()
-    eventually(lambda: "registry" not in c.status()["unknown"], WAITS, "it has the store again")
-    assert leave(c).returncode == 0
     assert c.ended(WAITS) == 0
     eventually(lambda: [row["name"] for row in a.status()["members"]] == ["a", "b"], WAITS, "it is no member")

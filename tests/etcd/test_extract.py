@@ -17,7 +17,7 @@ from msgspec.structs import replace
 from eco.core.model import Data
 from eco.errors import Corrupt, Unavailable
 from eco.etcd import bolt, install, leash, pids, replay, tail, wal
-from eco.etcd.extract import Extracted, How, _base, _told, _Work, extract
+from eco.etcd.extract import Extracted, How, _told, _Work, extract, fullest
 from eco.etcd.holdings import Holdings
 from eco.etcd.leashed import leashed
 from eco.etcd.marks import _mark
@@ -162,7 +162,7 @@ async def test_without_our_record_the_tail_is_lost(each: Bench) -> None:
         log, end = wal.read_to_end(leader.wal)
         assert end is not None
         member = leader.directory / "member"
-        base = _base(member / "snap", None)
+        base = fullest(member / "snap")
         work = _Work(member, *base, each.home / "work", each.binaries, lambda *_: None, lambda _: None, replay.DEFAULTS)
         work.into.mkdir()
 

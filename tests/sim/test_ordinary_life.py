@@ -471,9 +471,30 @@ def test_a_leaver_says_that_it_awaits_the_store_and_that_it_ends_as_a_member() -
 
         await stage.for_seconds(30)
         assert "no voter is removed while the store cannot be asked (503" in stage.scene()
+        leaver.stop_agent()
         await stage.until(lambda _: leaver.agent is None, WELL, "it has ended")
         assert agent.decision is not None
         assert "my member stays on etcd's list" in agent.decision.because
+
+    told("abc", story)
+
+
+def test_a_leaver_serves_on_while_the_store_is_away_and_is_removed_after_that() -> None:
+    async def story(stage: Stage) -> None:
+        leaver, _ = followers(stage)
+        leaver.supervised, agent = False, leaver.agent
+        assert agent is not None
+        stage.store.down = "503"
+
+        agent.call(agent.loop.ask_to_leave)
+
+        await stage.for_seconds(LONG)
+        assert leaver.process is not None
+        stage.store.down = ""
+        await stage.until(lambda _: leaver.agent is None, WELL, "it has ended")
+        assert agent.decision is not None
+        assert "stays on etcd's list" not in agent.decision.because
+        assert leaver not in (leader(stage), *followers(stage))
 
     told("abc", story)
 
