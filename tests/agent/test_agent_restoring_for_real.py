@@ -7,6 +7,7 @@ import hashlib
 import subprocess
 import sys
 from contextlib import aclosing
+from functools import partial
 from typing import TYPE_CHECKING, Any
 
 import pytest
@@ -170,7 +171,7 @@ async def test_a_log_whose_database_is_too_old_or_unreadable_goes_on_from_a_snap
     archive, database = Archive(MemoryStore(), "k"), server.directory / "member" / "snap" / "db"
     async with serving([server], client):
         await stored.put(server, "early")
-        await wait_until(lambda: b"early" in database.read_bytes(), 10, "it is in the database")
+        await wait_until(partial(holds, database, "early"), 10, "it is in the database")
         old = b"".join([chunk async for chunk in client.snapshot(server.urls)])[:-32]
         for _ in range(70):
             await stored.call(server, "KV.Put", "PutRequest", key=b"large", value=bytes(1 << 20))
@@ -263,6 +264,10 @@ def processes() -> list[str]:
     return subprocess.run(["ps", "-Ao", "args"], check=True, capture_output=True, text=True).stdout.splitlines()
 
 
+def holds(database: Path, key: str) -> bool:
+    return key.encode() in database.read_bytes()
+
+
 async def test_a_database_that_a_leader_has_sent_is_lent_in_place_of_an_older_one(
     etcd_binaries: Binaries, addresses: Addresses, tmp_path: Path
 ) -> None:
@@ -272,7 +277,7 @@ async def test_a_database_that_a_leader_has_sent_is_lent_in_place_of_an_older_on
     for key in ("early", "late"):
         async with serving([server], client):
             await stored.put(server, key)
-            await wait_until(lambda key=key: key.encode() in database.read_bytes(), 10, "it is in the database")
+            await wait_until(partial(holds, database, key), 10, "it is in the database")
             whose = (await client.status(server.urls)).member_id
         states.append(database.read_bytes())
     await stored.close()
@@ -292,7 +297,7 @@ async def test_a_database_is_lent_only_where_it_is_sound_and_the_members_own(
     database = member / "snap" / "db"
     async with serving([server], client):
         await stored.put(server, "early")
-        await wait_until(lambda: b"early" in database.read_bytes(), 10, "it is in the database")
+        await wait_until(partial(holds, database, "early"), 10, "it is in the database")
         whose = (await client.status(server.urls)).member_id
     await stored.close()
 

@@ -93,6 +93,17 @@ async def test_without_flags_it_shows_and_orders_nothing(eco: Eco, config: Path,
     assert "In the way: awaiting n2" in result.stdout
     assert "--lost n2" in result.stdout
     assert (await registry.look()).orders == ()
+    assert "may not be the right one" not in result.stderr
+
+
+async def test_a_store_that_is_not_mounted_is_said_before_anybody_orders_a_birth(
+    eco: Eco, config: Path, tmp_path: Path
+) -> None:
+    (tmp_path / "store").rename(tmp_path / "unmounted")
+
+    result = await eco("recover", "--config", config)
+
+    assert "is not there, and an agent would make one of this node's own: mount it" in " ".join(result.stderr.split())
 
 
 @pytest.mark.parametrize("lost", [("--lost", "n2", "--lost", "n3"), ("--lost", "n2", "n3")])

@@ -1,13 +1,14 @@
 """`eco recover`: look, show, ask for confirmation, write one order, follow it."""
 
 import sys
-from collections.abc import AsyncIterator
+from collections.abc import AsyncIterator, Iterator
 from contextlib import asynccontextmanager, suppress
 from typing import Annotated, Any, NoReturn
 
 import typer
 
 from eco.cli.calling import as_the_node
+from eco.cli.checking import doubted
 from eco.cli.console import Output, console, say, say_json, warn
 from eco.cli.exits import Exit
 from eco.cli.options import DEFAULT, ConfigOption, OutputOption, configuration
@@ -104,7 +105,7 @@ def recover(  # noqa: PLR0913 -- each is an option
     seen, request, refusal = consider(o, wish, loaded.policy)
     if output is Output.TEXT:
         picture.show(seen, console())
-    if request is not None and (caution := picture.caution(seen, ordering.as_order(request))):
+    for caution in filter(None, _cautions(o, seen, request, config)):
         warn(f"eco: {printable(caution)}")
     if not (wish or yes) and not seen.blind:
         _end(seen, output, Exit.OK, "")
@@ -131,6 +132,14 @@ def consider(o: Observation, wish: wishes.Wish, policy: Policy) -> tuple[Prospec
     except Refused as refusal:
         return prospect(o, policy), None, str(refusal)
     return prospect(o, policy, ordering.as_order(request) if wish else None), request, ""
+
+
+def _cautions(o: Observation, seen: Prospect, request: RecoverRequest | None, config: ConfigOption) -> Iterator[str]:
+    """What a person should know before confirming anything; "" for nothing."""
+    if not seen.blind and View(o).charter is None and (doubt := finished(_doubt(configuration(config)))):
+        yield f"the store tells of no cluster, but may not be the right one: {doubt}"
+    if request is not None:
+        yield picture.caution(seen, ordering.as_order(request))
 
 
 def _take_back(wish: wishes.Wish, config: ConfigOption, output: Output, *, dry_run: bool) -> None:
@@ -189,6 +198,11 @@ async def _opened(config: Config) -> AsyncIterator[tuple[Registry, Archive]]:
 async def _look(config: Config) -> Observation:
     async with _opened(config) as (registry, snapshots):
         return await facts.look(config, registry, snapshots)
+
+
+async def _doubt(config: Config) -> str:
+    async with _opened(config):
+        return await doubted(config.store)
 
 
 async def _give(request: RecoverRequest, config: Config) -> tuple[Order, str]:
