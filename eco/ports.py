@@ -332,7 +332,10 @@ class EtcdApi(Protocol):
         """
 
     async def alarms(self, urls: Sequence[str]) -> tuple[tuple[Id, str], ...]:
-        """(member id, `NOSPACE` or `CORRUPT`) of every alarm that is raised. Ask a voter."""
+        """(member id, `NOSPACE` or `CORRUPT`) of every alarm that is raised. Ask a voter.
+
+        The question is an entry in the log: it is not answered before most voters hold all that came before it.
+        """
 
     async def disarm(self, urls: Sequence[str], member: Id, alarm: str) -> None:
         """Take an alarm back."""

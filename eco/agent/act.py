@@ -151,7 +151,8 @@ class Actor(Struct, frozen=True):
                 return await self._write_roster(step, o)
             case ConfirmRoster():
                 # etcd notes that an entry is committed when it writes the next one. Until then a power cut gives back
-                # the voters of before, whose record ends here. To list alarms is an entry, and changes nothing.
+                # the voters of before, whose record ends here. To list alarms is an entry, and changes nothing. Once
+                # it is answered, most of the new voters also hold all that those of before have acknowledged.
                 await world.api.alarms(urls_of_leader(o))
                 await world.registry.confirm(step.roster)
                 return f"roster {step.roster.seq} is confirmed"

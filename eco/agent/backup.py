@@ -349,7 +349,7 @@ class Backups:
             by=self.world.me,
             etcd_version=version,
             members=tuple(sorted(members)),
-            voters=_voters(view),
+            voters=_voters(view) if view.serving else (),
             unsure=unsure,
             progress=lambda came: self._progress(came, size),
         )

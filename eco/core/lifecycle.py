@@ -244,7 +244,7 @@ def _wait(view: View, memory: Memory, policy: Policy, because: str) -> Step:
 
 def _reseeding(view: View, memory: Memory, policy: Policy, because: str) -> Step:
     mine = reseeding.tidy(view) or _renewed(view, policy) or reseeding.freeze(view, because)
-    return mine or reseeding.outlived(view, memory) or reseeding.claim(view, memory, policy)
+    return mine or reseeding.outlived(view, memory) or reseeding.lend(view) or reseeding.claim(view, memory, policy)
 
 
 def _bereft(view: View, memory: Memory, policy: Policy, because: str) -> Step:
@@ -378,7 +378,7 @@ TABLE: tuple[Row, ...] = (
         situation.reseeding,
         _reseeding,
         "freezes its data; without any, founds the next generation from a snapshot where nothing reaches further",
-        (Release, SetAside, Freeze, Burn, Restore, Found),
+        (Release, SetAside, Freeze, Burn, Lend, Restore, Found),
         "registry, peers, provider",
     ),
     Row(

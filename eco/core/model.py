@@ -279,7 +279,8 @@ class Snapshot(Struct, frozen=True):
     `key` is where the backup lies in the store (relative to the cluster for ours, to the root for the original's);
     it is not in the manifest. `consistent_index` and `term` are those of the last applied entry; sizes
     are bytes, hashes lower-case hex, `taken_at` wall-clock text (UTC, ISO 8601) for people and for retention.
-    `members` are names, for people; `voters` are those who voted before it was taken, none where that is not known.
+    `members` are names, for people; `voters` are those who voted before it was taken, none where its member did not
+    serve: then its data may be much older than `taken_at`.
     The last `unsure` entries of a final snapshot were in a log, and not known to be committed.
     """
 

@@ -159,10 +159,10 @@ def frozen(view: View, memory: Memory, policy: Policy) -> Step:
         return burn
     if not breach(view, frozenset(pledge.lost)) and not view.orders:
         return Burn(pledge.number, "no voter set is broken any more: burn the number that I am frozen for")
-    return _lend(view) or claim(view, memory, policy)
+    return lend(view) or claim(view, memory, policy)
 
 
-def _lend(view: View) -> Step | None:
+def lend(view: View) -> Step | None:
     """A log that has lost its database goes on from any other of its generation that it reaches back to (Raft 5.3)."""
     mine = Loan(view.o.me, len(view.lent))
     asking = sorted(name for name, report in view.reports.items() if report.borrows == mine)
@@ -216,7 +216,8 @@ def _borrowing(view: View, step: Restore, memory: Memory, policy: Policy) -> Ste
     if asked is None or (work.number, work.source, work.borrows) != (step.number, reference(step.source), asked):
         return replace(step, loan=asked)
     name, hindrance = asked.lender, view.reports[asked.lender].hindrance
-    waited = min(view.o.now - work.asked_at, memory.watched(view.o.now))  # without the store nobody can lend
+    asked_for = view.o.now - work.asked_at - memory.unwatched  # without the store nobody can lend
+    waited = min(asked_for, memory.watched(view.o.now))
     if hindrance and not policy.recovery_waits and waited >= policy.recovery_patience:
         return step
     way_out = f"see to that, or give up the data of {name} or of {view.o.me}: stop eco there, eco recover --lost NAME"
@@ -369,14 +370,14 @@ def _beaten(view: View, restored: Restored) -> int:
 
 def age(view: View, source: Snapshot) -> float | None:
     """Seconds between the snapshot and the last moment at which its cluster may have served. None where no time tells:
-    nor does that of one which was taken afterwards, of a member that had fallen behind, or may have been so."""
+    nor does that of one which lacks entries, and was taken afterwards, or of a member that did not serve."""
     if view.registry is None:
         return None
     beat = view.registry.alive
     seen, taken = instant(beat.at), instant(source.taken_at)
     if seen is None or taken is None or source.generation < beat.generation:
         return None
-    lagged = taken > seen and view.beaten(source.generation) > source.consistent_index
+    lagged = (taken > seen or not source.voters) and view.beaten(source.generation) > source.consistent_index
     return None if lagged else max(0.0, seen - taken) + UNHEARD
 
 

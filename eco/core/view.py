@@ -709,9 +709,9 @@ class View:
 
     @property
     def lent(self) -> tuple[str, ...]:
-        """As `Work.lent`, for the number that I have pledged my data for."""
+        """As `Work.lent`, for the number that my pledge binds me for."""
         pledge = self.disk.stamp.pledge if self.disk else None
-        return self.o.work.lent if pledge is not None and pledge.number == self.o.work.number else ()
+        return self.o.work.lent if pledge and self.o.work.number == (self.next_number or pledge.number) else ()
 
     @property
     def lends(self) -> bool:

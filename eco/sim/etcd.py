@@ -125,6 +125,8 @@ class Files:
     """A value in its database is another than the one that was written, and no checksum tells."""
     torn: bool = False
     """The end of its log cannot be kept in an extraction."""
+    starved: bool = False
+    """Its etcd hears the leader, and is given no entries: it is being sent a database, say."""
     voters: Mapping[Id, tuple[str, ...]] = field(default_factory=dict)
     """The voters' peer URLs, as last applied."""
     arrives: float | None = None
@@ -230,6 +232,11 @@ class Cluster:
             if not missing:
                 return process
         return None
+
+    def commits(self) -> bool:
+        """Whether most voters take entries, if they are there."""
+        starved = [i for i in self.voters() if i != self.leader and i in self.running and self.running[i].files.starved]
+        return len(self.voters()) - len(starved) >= majority(len(self.voters()))
 
     def led(self, process: Process) -> Process | None:
         """The leader that this process has, None when it has none."""
@@ -350,7 +357,8 @@ class Cluster:
             if now < files.arrives:
                 return
             files.arrives = None
-        files.log = log
+        if not files.starved:
+            files.log = log
 
     def _commit(self, log: Entry) -> None:
         have = [i for i in self.voters() if (process := self.up(i)) is not None and process.files.log is log]
@@ -446,7 +454,7 @@ class Cluster:
         for i in self.members:
             process = self.up(i)
             if process is not None and process is not lead and self.linked(lead, i) and process.files.log is not None:
-                process.files.log = log
+                process.files.log = process.files.log if process.files.starved else log
         self._commit(log)
 
 

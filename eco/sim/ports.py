@@ -293,6 +293,8 @@ class StageEtcd(Port):
     async def alarms(self, urls: Sequence[str]) -> tuple[tuple[Id, str], ...]:
         """As `EtcdApi.alarms`."""
         cluster, _ = await self._answering(urls)
+        if not cluster.commits():
+            await self._silence(ONE_ANSWER)
         return tuple((member, NOSPACE) for member in sorted(cluster.full))
 
     async def disarm(self, urls: Sequence[str], member: Id, alarm: str) -> None:

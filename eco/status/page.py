@@ -290,7 +290,7 @@ def _report(o: Observation, d: Decision, holding: Holding, *, volume: str, waiti
         side_incarnation=side.incarnation if side else "",
         forfeited=side is not None and side.forfeited,
         discarded=stamp.discarded if stamp else (),
-        unable=work.failed or _blind(o),
+        unable=work.failed or ("" if work.busy and work.is_lending else _blind(o)),
         condemned=_condemned(o, work),
         aside=offer.aside if offer else (),
         rosters=stamp.rosters if stamp else (),

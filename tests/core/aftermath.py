@@ -83,6 +83,11 @@ def outrun() -> Observation:
     return replace(_charters(survivor(), replace(_founding(), founders=(mine,))), peers={})
 
 
+def orphaned() -> Observation:
+    """b has founded generation 2, and was wiped before anybody had joined it."""
+    return replace(outrun(), peers=survivor().peers)
+
+
 def unborn_again() -> Observation:
     """No charter, every node is empty, and the store holds a snapshot."""
     empty = (Peer("b", Where.PRESENT, Says.EMPTY), Peer("c", Where.PRESENT, Says.EMPTY))

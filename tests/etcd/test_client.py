@@ -497,6 +497,20 @@ async def fill(client: EtcdClient, server: Server) -> None:
         await put(client, server, "key", bytes(1 << 19))
 
 
+async def test_to_list_alarms_is_an_entry_that_is_committed(
+    each_etcd: Binaries, addresses: Addresses, tmp_path: Path, client: EtcdClient
+) -> None:
+    """A roster is confirmed on the strength of that."""
+    (server,) = founders(each_etcd.etcd, addresses.several(1), tmp_path)
+    async with serving([server], client):
+        before = await client.status(server.urls)
+
+        for _ in range(20):
+            await client.alarms(server.urls)
+
+        assert (await client.status(server.urls)).raft_index >= before.raft_index + 20
+
+
 async def test_an_alarm_is_listed_and_taken_back(lone: Server, client: EtcdClient) -> None:
     lone.flags = (f"--quota-backend-bytes={4 << 20}",)
     async with serving([lone], client):

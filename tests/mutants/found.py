@@ -753,8 +753,8 @@ FOUND = (
     mutant(
         "found: an empty node obeys an order that has outlived its outage",
         "eco/core/lifecycle.py",
-        "reseeding.outlived(view, memory) or reseeding.claim(",
-        "reseeding.claim(",
+        "reseeding.outlived(view, memory) or reseeding.lend(",
+        "reseeding.lend(",
         "tests/sim/test_human_mistakes.py::test_an_order_is_void_for_a_node_without_data_that_has_seen_a_quorum_since",
     ),
     mutant(
@@ -1040,7 +1040,7 @@ FOUND = (
     mutant(
         "found: a snapshot does not tell its voters",
         "eco/agent/backup.py",
-        "voters=_voters(view),",
+        "voters=_voters(view) if view.serving else (),",
         "",
         "tests/agent/test_agent_backup.py::test_one_follows_a_join_and_no_more",
     ),
@@ -1239,5 +1239,40 @@ FOUND = (
         "len(self.lent) < LOANS",
         "not self.lent",
         "tests/sim/test_lent_databases.py::test_a_lent_database_that_is_lost_in_the_store_is_asked_for_again",
+    ),
+    mutant(
+        "found: a roster is confirmed before its voters hold the log",
+        "eco/agent/act.py",
+        "                await world.api.alarms(urls_of_leader(o))\n",
+        "",
+        "tests/sim/test_members_off_the_record.py::test_who_was_removed_is_awaited_until_most_of_those_who_stay_hold_what_it_has_acknowledged",
+    ),
+    mutant(
+        "found: nothing is lent in a second recovery",
+        "eco/core/lifecycle.py",
+        " or reseeding.lend(view)",
+        "",
+        "tests/sim/test_lent_databases.py::test_a_database_is_lent_after_a_founder_was_destroyed_with_its_generation",
+    ),
+    mutant(
+        "found: the time of a straggler's final snapshot is believed",
+        "eco/core/reseeding.py",
+        " or not source.voters",
+        "",
+        "tests/sim/test_final_snapshots.py::test_that_of_a_member_which_was_long_cut_off_tells_no_seconds_of_loss",
+    ),
+    mutant(
+        "found: a lender needs its provider",
+        "eco/status/page.py",
+        '"" if work.busy and work.is_lending else ',
+        "",
+        "tests/sim/test_lent_databases.py::test_who_is_storing_its_database_needs_no_provider_for_that",
+    ),
+    mutant(
+        "found: a leaver does not await the store",
+        "eco/core/stopping.py",
+        "and detained(view) else",
+        "and indispensable(view) else",
+        "tests/sim/test_ordinary_life.py::test_a_leaver_serves_on_while_the_store_is_away_and_is_removed_after_that",
     ),
 )

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from eco.sim.stage import Stage, healthy
-from tests.sim.stories import INSTANT, WELL, founded, told
+from tests.sim.stories import INSTANT, WELL, followers, founded, isolate, told, wipe
 from tests.sim.test_reverts_and_more import off, on
 
 
@@ -105,5 +105,29 @@ def test_writes_may_be_lost_where_the_cluster_was_heard_of_after_its_final_snaps
         await stage.for_seconds(100)
 
         assert (await said_after_all_disks_are_lost(stage)).startswith("writes after revision")
+
+    told("abc", story, loses=True)
+
+
+def test_that_of_a_member_which_was_long_cut_off_tells_no_seconds_of_loss() -> None:
+    async def story(stage: Stage) -> None:
+        await stage.for_seconds(60)
+        behind = followers(stage)[0]
+        isolate(stage, behind.name)
+        await stage.for_seconds(1200)
+        before = len(stage.judge.stored)
+        behind.stop_agent()
+        await stage.until(lambda _: len(stage.judge.stored) > before, 100, "its final snapshot")
+        await stage.for_seconds(60)
+
+        for machine in stage.machines.values():
+            wipe(machine)
+        stage.network.heal()
+        behind.supervise()
+
+        await stage.until(founded(2), WELL, "restored")
+        loss = stage.judge.charters[2].loss
+        assert loss is not None
+        assert loss.seconds is None
 
     told("abc", story, loses=True)

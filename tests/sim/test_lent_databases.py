@@ -9,7 +9,20 @@ import pytest
 from eco.core.model import MEMBER
 from eco.core.survivors import SPARES
 from eco.sim.stage import Stage, healthy
-from tests.sim.stories import AVAILABLE, INSTANT, LONG, WELL, destroy, followers, founded, frozen, leader, told, wipe
+from tests.sim.stories import (
+    AVAILABLE,
+    INSTANT,
+    LONG,
+    WELL,
+    destroy,
+    followers,
+    founded,
+    frozen,
+    leader,
+    serving,
+    told,
+    wipe,
+)
 
 if TYPE_CHECKING:
     from eco.sim.machine import Machine
@@ -94,10 +107,14 @@ def test_who_cannot_store_it_is_awaited_and_says_why(trouble: str) -> None:
     told("abc", story)
 
 
-def test_the_time_in_which_the_store_is_away_for_all_is_not_held_against_the_lender() -> None:
+@pytest.mark.parametrize("late", [1, AVAILABLE.recovery_patience + 60])
+def test_the_time_in_which_the_store_is_away_for_all_is_not_held_against_the_lender(late: float) -> None:
     async def story(stage: Stage) -> None:
         _, behind = await bereave(stage)
         stage.store.upload = 30
+        behind.set_paused(paused=True)
+        await stage.for_seconds(late)
+        behind.set_paused(paused=False)
         await stage.until(lambda _: "storing mine" in said(behind), WELL, "it is being stored")
 
         stage.store.down = "503"
@@ -216,3 +233,50 @@ def test_where_that_database_is_of_no_use_either_the_loss_is_said(fault: str) ->
         assert stage.judge.charters[2].loss is not None
 
     assert told("abc", story, loses=True).judge.lost
+
+
+def test_who_is_storing_its_database_needs_no_provider_for_that() -> None:
+    async def story(stage: Stage) -> None:
+        _, behind = await bereave(stage)
+        stage.store.upload = AVAILABLE.recovery_patience + 100
+        await stage.until(lambda _: "storing mine" in said(behind), WELL, "it is being stored")
+        await stage.for_seconds(AVAILABLE.recovery_patience + 20)
+
+        stage.provider.cut.add(behind.name)
+        await stage.for_seconds(15)
+        stage.provider.heal()
+
+        await stage.until(founded(2), WELL, "founded")
+
+    told("abc", story, policy=AVAILABLE)
+
+
+def test_a_database_is_lent_after_a_founder_was_destroyed_with_its_generation() -> None:
+    async def story(stage: Stage) -> None:
+        await stage.for_seconds(100)
+        cluster, (sound, longest, behind) = serving(stage), (stage.machines[name] for name in "abc")
+        files, equal = longest.volume.files, sound.volume.files
+        assert files is not None
+        assert files.applied is not None
+        assert equal is not None
+        files.begins = files.applied.index
+        await stage.for_seconds(10)
+        behind.lose_power()
+        await stage.for_seconds(20)
+        await stage.until(lambda _: equal.log is files.log is cluster.committed, WELL, "in step", every=INSTANT)
+        sound.lose_power()
+        longest.lose_power()
+        destroy(stage, "de")
+        files.unstartable = files.rotten = files.baseless = True
+        stage.provider.desired = 3
+        for machine in stage.machines.values():
+            machine.power_on()
+        await stage.until(founded(2), WELL, "founded", every=INSTANT)
+
+        destroy(stage, stage.judge.charters[2].by)
+
+        await stage.until(founded(3), WELL, "founded again")
+        assert stage.judge.charters[3].by == longest.name
+        await stage.until(healthy("bc"), WELL, "well")
+
+    told("abcde", story)

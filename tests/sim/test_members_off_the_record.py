@@ -163,3 +163,29 @@ def test_a_learner_that_has_told_of_the_best_log_is_awaited_until_given_up(*, li
         await stage.until(founded(2), WELL, "recovered")
 
     told("abc", story, loses=not returns)
+
+
+def test_who_was_removed_is_awaited_until_most_of_those_who_stay_hold_what_it_has_acknowledged() -> None:
+    async def story(stage: Stage) -> None:
+        await stage.for_seconds(60)
+        cluster, first, (lags, leaves) = serving(stage), leader(stage), followers(stage)
+        assert lags.volume.files is not None
+        assert leaves.agent is not None
+        lags.volume.files.starved = True
+        await stage.for_seconds(4)
+        stage.provider.desired = 2
+        leaves.agent.call(leaves.agent.loop.ask_to_leave)
+        await stage.until(lambda _: len(cluster.voters()) == 2, WELL, "removed", every=INSTANT)
+        leaves.lose_power()
+        await stage.for_seconds(3)
+
+        destroy(stage, [first.name])
+        lags.volume.files.starved = False
+
+        await stage.for_seconds(WELL)
+        assert f"awaiting {leaves.name}" in stage.scene()
+        leaves.power_on()
+        await stage.until(founded(2), WELL, "recovered")
+        assert stage.judge.charters[2].by == leaves.name
+
+    told("abc", story)
