@@ -81,7 +81,25 @@ def _refuse(view: View, _memory: Memory, _policy: Policy, because: str) -> Step:
 
 
 def _leave(view: View, memory: Memory, policy: Policy, _because: str) -> Step:
-    return stopping.leave(view, memory, policy)
+    """While it waits to go, it does what the others may be waiting for, as if it stayed."""
+    step = stopping.leave(view, memory, policy)
+    if not isinstance(step, Hold) or view.o.intent.stopping_since is not None:
+        return step
+    row, because = classify(view, memory, policy, TABLE[1:])
+    otherwise = row.choose(view, memory, policy, because)
+    return otherwise if _is_owed(view, otherwise) else step
+
+
+def _is_owed(view: View, step: Step) -> bool:
+    """To set the records right, to begin as a founder, to end an etcd of no use, to own up to lost data; but not to
+    join, or to found."""
+    match step:
+        case Start():
+            return step.charter is not None
+        case SetAside():
+            return view.disk is not None and view.disk.data is Data.ABSENT
+        case _:
+            return isinstance(step, Adopt | Enrol | Burn | UpdatePeerUrl | Stop)
 
 
 def _stop(view: View, memory: Memory, policy: Policy, _because: str) -> Step:
@@ -286,8 +304,9 @@ TABLE: tuple[Row, ...] = (
         Situation.LEAVING,
         situation.leaving,
         _leave,
-        "hands leadership over, once somebody votes who stays, waits to be removed by the leader's agent, stops",
-        (*ABOUT_MEMBERS, Start, Stop),
+        "hands leadership over, once somebody votes who stays, waits to be removed by the leader's agent, stops; "
+        "meanwhile does what the others may await of it",
+        (*ABOUT_MEMBERS, Adopt, Enrol, Burn, UpdatePeerUrl, SetAside, Start, Stop),
         "etcd",
     ),
     Row(
@@ -410,10 +429,10 @@ TABLE: tuple[Row, ...] = (
 """Ordered: the first row whose test gives a sentence is the situation."""
 
 
-def classify(view: View, memory: Memory, policy: Policy) -> tuple[Row, str]:
+def classify(view: View, memory: Memory, policy: Policy, rows: tuple[Row, ...] = TABLE) -> tuple[Row, str]:
     """The row that matches, and the sentence that says why. The last row always does."""
-    for row in TABLE[:-1]:
+    for row in rows[:-1]:
         because = row.test(view, memory, policy)
         if because:
             return row, because
-    return TABLE[-1], TABLE[-1].test(view, memory, policy)
+    return rows[-1], rows[-1].test(view, memory, policy)

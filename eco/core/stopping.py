@@ -270,6 +270,8 @@ def needed_at(view: View, memory: Memory) -> float | None:
 
 def detained(view: View) -> str:
     """Why a node that was asked to leave stays: its end as a voter would cost the others quorum, or reserve."""
+    if view.o.intent.stopping_since is not None:
+        return ""
     if indispensable(view):
         return "the others have no quorum without this node: it stays until they have"
     why = unremovable(view)
@@ -290,16 +292,18 @@ def indispensable(view: View) -> bool:
 
 def _left(view: View, memory: Memory, policy: Policy, process: Stopped, *, final: bool) -> Step:
     why = dormant(view, memory, policy)
-    startable = why != "" and not (process.exit is Exit.REMOVED or memory.cautions.rival)
-    needed = startable and not view.o.intent.paused and indispensable(view)
+    belongs = not (process.exit is Exit.REMOVED or memory.cautions.rival)
+    needed = detained(view) if belongs else ""  # without data, too: that it has none is what a recovery awaits
     if final and not needed:
         return Stop("asked to leave; etcd has stopped", then_exit=True)
     if view.o.upkeep.rewriting:
         return Hold("my database is being rewritten: etcd is started after that, so that it can be removed in order")
-    if startable and process.not_before <= view.o.now:
+    if view.o.intent.paused:
+        return Hold("leaving, and paused for maintenance: etcd is left alone")
+    if why and belongs and process.not_before <= view.o.now:
         if doubt := unstartable(view, memory, policy):
             return Hold(doubt)
         return Start(f"{why}; it is started once more, so that it can be removed in order")
     if final:
-        return Hold("asked to leave, but without me there is no quorum: etcd has ended, and is started again soon")
+        return Hold(f"asked to leave, and etcd does not run; {needed}")
     return Hold("this node is not part of the cluster, and the provider is taking it away")

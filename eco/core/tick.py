@@ -11,6 +11,7 @@ from eco.core.decision import Decision, Memory, Situation
 from eco.core.lifecycle import classify
 from eco.core.memory import remember
 from eco.core.sight import Unknown
+from eco.core.situation import contradiction
 from eco.core.steps import Hold, Restart, Rewrite
 from eco.core.stopping import let_go, needed_at, ticket
 from eco.core.vetting import vet
@@ -59,6 +60,8 @@ def tick(memory: Memory, o: Observation, policy: Policy) -> Decision:
     told = alarms(view, remembered, policy)
     if row.situation in ALARMING:
         told = (f"{row.situation.value}: {because}", *told)
+    elif hidden := contradiction(view, remembered, policy):  # by a pause, or by leaving
+        told = (f"{Situation.CONTRADICTION.value}: {hidden}", *told)
     urgent = restless or new_setup or turns or view.adrift
     return Decision(row.situation, step, remembered, refused, told, urgent)
 

@@ -121,6 +121,12 @@ def frozen(o: Observation) -> Observation:
     return stamped(o, pledge=Pledge(2, ("mb", "mc")))
 
 
+def asked_to_leave(o: Observation) -> Observation:
+    """Just now; and nobody else could lead."""
+    stopping = {n: Known(replace(s.value, stopping=True)) for n, s in o.peers.items() if isinstance(s, Known)}
+    return replace(o, intent=replace(o.intent, leaving_since=o.now), peers={**o.peers, **stopping})
+
+
 def running(o: Observation) -> Observation:
     """Somebody has started etcd on my data."""
     return replace(o, process=Running(7, since=0.0), mine=NOT_RUNNING)

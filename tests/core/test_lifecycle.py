@@ -22,6 +22,7 @@ from eco.core.view import View
 from tests.core.aftermath import (
     FROM_SNAPSHOT,
     SNAPSHOT,
+    asked_to_leave,
     asked_to_lend,
     bereft,
     broken,
@@ -242,6 +243,8 @@ def test_every_step_of_the_table_is_taken_in_some_world() -> None:
     looks += [superseded_and_accepted(), *RECOVERING, *(burnt(o) for o in (*looks[::2], *RECOVERING) if tells(o))]
     taken = {settled(o) for o in (*looks, renewed(), crowded(), hanging(others_read=True), hanging(others_read=False))}
     moved = [replace(observation(world), peer_url="http://new:2380") for world in (serving, idle)]
+    moved.append(asked_to_leave(moved[0]))
+    taken |= {settled(asked_to_leave(overruled()))}
     taken |= {
         (at_once.situation, type(at_once.step))
         for at_once in (tick(Memory(), o, POLICY) for o in (*moved, replace(bystander(), peers={}, group=TERMINATED)))

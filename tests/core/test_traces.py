@@ -124,6 +124,13 @@ def test_a_record_never_stops_an_etcd_that_serves() -> None:
     assert isinstance(decision.step, Hold)
 
 
+@pytest.mark.parametrize("asks", [Asks.LEAVE, Asks.PAUSE])
+def test_a_contradiction_is_an_alarm_whatever_else_is_asked_of_the_node(asks: Asks) -> None:
+    """1. The situation tells of what was asked, and two clusters take writes all the same."""
+    o = observation(replace(leading((Says.VOTER, Seat.VOTER)), book=Book.NEWER, asks=asks))
+    assert tick(Memory(), o, Policy()).alarms[0].startswith("CONTRADICTION: my etcd serves generation 1")
+
+
 # ---------------------------------------------------------------- 2, 7, 8, 24: rosters
 
 

@@ -1117,8 +1117,8 @@ FOUND = (
     mutant(
         "found: a paused leaver starts etcd",
         "eco/core/stopping.py",
-        "startable and not view.o.intent.paused and",
-        "startable and",
+        "if view.o.intent.paused:",
+        "if False:",
         "tests/sim/test_ordinary_life.py::test_a_leaver_that_is_paused_starts_no_etcd",
     ),
     mutant(
@@ -1274,5 +1274,19 @@ FOUND = (
         "and detained(view) else",
         "and indispensable(view) else",
         "tests/sim/test_ordinary_life.py::test_a_leaver_serves_on_while_the_store_is_away_and_is_removed_after_that",
+    ),
+    mutant(
+        "found: a leaver does nothing that others await",
+        "eco/core/lifecycle.py",
+        "otherwise if _is_owed(view, otherwise) else step",
+        "step",
+        "tests/sim/test_surplus_nodes.py::test_founders_begin_although_the_group_has_shrunk_since_their_charter",
+    ),
+    mutant(
+        "found: a wiped leaver ends at once",
+        "eco/core/stopping.py",
+        'detained(view) if belongs else ""',
+        'detained(view) if belongs and why else ""',
+        "tests/sim/test_surplus_nodes.py::test_a_wiped_voter_that_is_asked_to_leave_stays_as_a_witness",
     ),
 )

@@ -1,0 +1,147 @@
+"""A node that is to leave, and without whose doing the others do not get on."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from eco.core.model import Presence
+from eco.sim.stage import Stage, healthy
+from tests.sim.stories import (
+    AVAILABLE,
+    BORN,
+    INSTANT,
+    LONG,
+    SEED,
+    WELL,
+    followers,
+    founded,
+    isolate,
+    leader,
+    played,
+    told,
+    wipe,
+)
+from tests.sim.test_restored_stores import restore
+
+if TYPE_CHECKING:
+    from eco.sim.machine import Machine
+
+
+def scale_in(stage: Stage, *machines: Machine) -> None:
+    for machine in machines:
+        machine.presence = Presence.LEAVING
+    stage.provider.desired -= len(machines)
+
+
+def test_founders_begin_although_the_group_has_shrunk_since_their_charter() -> None:
+    stage = Stage(SEED, "abc")
+
+    async def story() -> None:
+        surplus = [stage.machines[name] for name in "bc"]
+        stage.start()
+        await stage.until(founded(1), BORN, "founded", every=INSTANT)
+        for machine in surplus:
+            machine.lose_power()
+
+        scale_in(stage, *surplus)
+        for machine in surplus:
+            machine.power_on()
+
+        await stage.until(healthy("a"), WELL, "well")
+
+    played(stage, story)
+
+
+def test_an_only_voter_tells_its_new_address_so_that_its_successor_can_come() -> None:
+    async def story(stage: Stage) -> None:
+        first = stage.machines["a"]
+        first.presence = Presence.LEAVING
+        first.move("elsewhere")
+
+        stage.add("b").start_agent()
+
+        await stage.until(healthy("b"), WELL, "succeeded")
+
+    told("a", story)
+
+
+def test_an_only_voter_gives_the_records_back_so_that_its_successor_can_come() -> None:
+    async def story(stage: Stage) -> None:
+        stage.machines["a"].presence = Presence.LEAVING
+        await stage.for_seconds(20)
+        restore(stage, {})
+
+        stage.add("b").start_agent()
+
+        await stage.until(healthy("b"), WELL, "succeeded")
+
+    told("a", story)
+
+
+def test_who_has_lost_its_data_and_kept_its_stamp_tells_that() -> None:
+    async def story(stage: Stage) -> None:
+        first, surplus = leader(stage), followers(stage)
+        for machine in surplus:
+            machine.lose_power()
+            machine.volume.files = None
+
+        scale_in(stage, *surplus)
+        for machine in surplus:
+            machine.power_on()
+
+        await stage.until(healthy(first.name), WELL, "recovered")
+
+    told("abc", story)
+
+
+def test_who_has_missed_a_recovery_stops_its_etcd() -> None:
+    async def story(stage: Stage) -> None:
+        behind, *lost = followers(stage)
+        isolate(stage, behind.name)
+        scale_in(stage, behind)
+        stage.store.cut.add(behind.name)
+        for machine in lost:
+            wipe(machine)
+        await stage.until(founded(2), WELL, "recovered")
+
+        stage.network.heal()
+        stage.store.cut.clear()
+
+        await stage.until(lambda _: behind.process is None, WELL, "it has stopped")
+
+    told("abcde", story, policy=AVAILABLE)
+
+
+def test_a_wiped_voter_that_is_asked_to_leave_stays_as_a_witness() -> None:
+    async def story(stage: Stage) -> None:
+        leaver, other = followers(stage)
+        wipe(leaver)
+        wipe(other)
+        await stage.for_seconds(3)
+        leaver.supervised, agent = False, leaver.agent
+        assert agent is not None
+
+        agent.call(agent.loop.ask_to_leave)
+
+        await stage.until(founded(2), WELL, "recovered")
+        await stage.until(lambda _: leaver.agent is None, WELL, "it has left")
+
+    told("abc", story)
+
+
+def test_no_etcd_is_started_on_a_paused_node_so_that_it_can_be_removed() -> None:
+    async def story(stage: Stage) -> None:
+        first, (paused, other) = leader(stage), followers(stage)
+        paused.set_paused(paused=True)
+        await stage.for_seconds(5)
+        paused.kill_etcd()
+        stage.store.down = "503"
+
+        scale_in(stage, paused)
+
+        await stage.for_seconds(LONG)
+        assert paused.process is None
+        stage.store.down = ""
+        await stage.until(healthy(sorted((first.name, other.name))), WELL, "it is removed")
+
+    told("abc", story)
