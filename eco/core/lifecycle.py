@@ -99,7 +99,7 @@ def _is_owed(view: View, step: Step) -> bool:
         case SetAside():
             return view.disk is not None and view.disk.data is Data.ABSENT
         case _:
-            return isinstance(step, Adopt | Enrol | Burn | UpdatePeerUrl | Stop)
+            return isinstance(step, Adopt | Enrol | Burn | Release | UpdatePeerUrl | Stop)
 
 
 def _stop(view: View, memory: Memory, policy: Policy, _because: str) -> Step:
@@ -306,7 +306,7 @@ TABLE: tuple[Row, ...] = (
         _leave,
         "hands leadership over, once somebody votes who stays, waits to be removed by the leader's agent, stops; "
         "meanwhile does what the others may await of it",
-        (*ABOUT_MEMBERS, Adopt, Enrol, Burn, UpdatePeerUrl, SetAside, Start, Stop),
+        (*ABOUT_MEMBERS, Adopt, Enrol, Burn, Release, UpdatePeerUrl, SetAside, Start, Stop),
         "etcd",
     ),
     Row(

@@ -236,9 +236,7 @@ def _leave(view: View, memory: Memory, policy: Policy) -> Step:
     if not isinstance(view.o.process, Running):
         return _left(view, memory, policy, view.o.process, final=final)
     waited = view.o.now - asked if asked is not None else 0.0
-    last = memory.needed if view.o.intent.stopping_since is None else None
-    lately = last is not None and view.o.now - last < policy.stop_patience  # once not needed, I can be removed
-    if final and waited >= policy.leave_patience and not lately:
+    if final and waited >= policy.leave_patience and not _lately(view, memory, policy):
         stays = f"; {why}: my member stays on etcd's list" if (why := unremovable(view)) else ""
         return Stop(f"asked to leave {waited:.0f} s ago; waiting no longer to be removed{stays}", then_exit=True)
     if view.leading:
@@ -253,6 +251,12 @@ def _leave(view: View, memory: Memory, policy: Policy) -> Step:
     )
     stuck = f"; {why}" if (why := unremovable(view)) else ""
     return Hold(f"leaving: awaiting my removal by the leader's agent{stuck}{needed}")
+
+
+def _lately(view: View, memory: Memory, policy: Policy) -> bool:
+    """Whether I was detained a moment ago: from then on I can be removed, which takes a few looks."""
+    last = memory.needed if view.o.intent.stopping_since is None else None
+    return last is not None and view.o.now - last < policy.stop_patience
 
 
 def unremovable(view: View) -> str:
@@ -294,6 +298,8 @@ def _left(view: View, memory: Memory, policy: Policy, process: Stopped, *, final
     why = dormant(view, memory, policy)
     belongs = not (process.exit is Exit.REMOVED or memory.cautions.rival)
     needed = detained(view) if belongs else ""  # without data, too: that it has none is what a recovery awaits
+    if belongs and not needed and view.my_member is not None and _lately(view, memory, policy):
+        needed = "awaiting my removal by the leader's agent"
     if final and not needed:
         return Stop("asked to leave; etcd has stopped", then_exit=True)
     if view.o.upkeep.rewriting:

@@ -52,6 +52,8 @@ class Machine:
     agent: Agent | None = None
     process: Process | None = None
     asked_to_stop: Agent | None = None
+    released: bool = False
+    """Its agent has told the provider that the instance may end."""
     supervised: bool = True
     powered: bool = True
     stalled: bool = False

@@ -20,6 +20,7 @@ from eco.core.model import (
     MemberStatus,
     Running,
     Snapshot,
+    Standing,
     Stopped,
 )
 from eco.core.setups import renewals
@@ -114,6 +115,7 @@ class StageProvider(Port):
 
     async def hear(self, news: News) -> None:
         """As `Provider.hear`."""
+        self._machine.released |= news.standing is Standing.LEFT
 
     async def tell(self, what: str, sentence: str, *, wrong: bool) -> None:
         """Nobody looks at it."""

@@ -244,7 +244,7 @@ def test_every_step_of_the_table_is_taken_in_some_world() -> None:
     taken = {settled(o) for o in (*looks, renewed(), crowded(), hanging(others_read=True), hanging(others_read=False))}
     moved = [replace(observation(world), peer_url="http://new:2380") for world in (serving, idle)]
     moved.append(asked_to_leave(moved[0]))
-    taken |= {settled(asked_to_leave(overruled()))}
+    taken |= {settled(asked_to_leave(o)) for o in (overruled(), left_over(bystander()))}
     taken |= {
         (at_once.situation, type(at_once.step))
         for at_once in (tick(Memory(), o, POLICY) for o in (*moved, replace(bystander(), peers={}, group=TERMINATED)))

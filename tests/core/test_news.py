@@ -103,8 +103,13 @@ def test_it_is_beyond_repair_when_that_was_watched_for_long() -> None:
 )
 def test_an_instance_that_is_taken_away_before_it_held_anything_has_left(disk: Disk, standing: Standing) -> None:
     """Else its end would be held back for as long as its agent lives."""
-    o = scene(disk, {"b": None, "c": None})
+    o = scene(disk, {"b": None, "c": None}, charters=(replace(founding(), founders=founding().founders[1:]),))
     assert news(View(listed(o, a=Presence.LEAVING)), Memory()).standing is standing
+    assert news(View(o), Memory()).standing is Standing.UNDER_WAY
+
+
+def test_an_empty_instance_that_is_a_voter_on_record_has_not_left() -> None:
+    o = listed(scene(bare(), {"b": None, "c": None}), a=Presence.LEAVING)
     assert news(View(o), Memory()).standing is Standing.UNDER_WAY
 
 

@@ -956,7 +956,7 @@ FOUND = (
     mutant(
         "found: who is asked to leave takes the quorum along",
         "eco/core/stopping.py",
-        " and not lately:",
+        " and not _lately(view, memory, policy):",
         ":",
         "tests/sim/test_ordinary_life.py::test_who_is_asked_to_leave_stays_while_the_others_need_it",
     ),
@@ -1288,5 +1288,12 @@ FOUND = (
         'detained(view) if belongs else ""',
         'detained(view) if belongs and why else ""',
         "tests/sim/test_surplus_nodes.py::test_a_wiped_voter_that_is_asked_to_leave_stays_as_a_witness",
+    ),
+    mutant(
+        "found: a founder that leaves lets its instance end before it begins",
+        "eco/core/news.py",
+        " or votes:",
+        ":",
+        "tests/sim/test_surplus_nodes.py::test_founders_begin_although_the_group_has_shrunk_since_their_charter",
     ),
 )

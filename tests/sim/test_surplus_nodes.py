@@ -18,6 +18,7 @@ from tests.sim.stories import (
     isolate,
     leader,
     played,
+    serving,
     told,
     wipe,
 )
@@ -47,7 +48,10 @@ def test_founders_begin_although_the_group_has_shrunk_since_their_charter() -> N
         for machine in surplus:
             machine.power_on()
 
+        await stage.until(lambda _: all(machine.process for machine in surplus), WELL, "begun", every=INSTANT)
+        assert not any(machine.released for machine in surplus), "its instance would end, with what it acknowledges"
         await stage.until(healthy("a"), WELL, "well")
+        await stage.until(lambda _: all(machine.released for machine in surplus), WELL, "released")
 
     played(stage, story)
 
@@ -89,7 +93,10 @@ def test_who_has_lost_its_data_and_kept_its_stamp_tells_that() -> None:
         for machine in surplus:
             machine.power_on()
 
+        await stage.until(founded(2), WELL, "founded", every=INSTANT)
+        assert not any(machine.released for machine in surplus)
         await stage.until(healthy(first.name), WELL, "recovered")
+        await stage.until(lambda _: all(machine.released for machine in surplus), WELL, "released")
 
     told("abc", story)
 
@@ -143,5 +150,26 @@ def test_no_etcd_is_started_on_a_paused_node_so_that_it_can_be_removed() -> None
         assert paused.process is None
         stage.store.down = ""
         await stage.until(healthy(sorted((first.name, other.name))), WELL, "it is removed")
+
+    told("abc", story)
+
+
+def test_who_has_awaited_the_store_without_its_etcd_also_awaits_its_removal() -> None:
+    async def story(stage: Stage) -> None:
+        leaver, _ = followers(stage)
+        stage.store.down = "503"
+        leaver.set_paused(paused=True)
+        await stage.for_seconds(5)
+        leaver.kill_etcd()
+        leaver.supervised, agent = False, leaver.agent
+        assert agent is not None
+        await stage.for_seconds(20)
+        agent.call(agent.loop.ask_to_leave)
+        await stage.for_seconds(LONG)
+
+        stage.store.down = ""
+
+        await stage.until(lambda _: leaver.agent is None, WELL, "it has ended", every=INSTANT)
+        assert len(serving(stage).voters()) == 2
 
     told("abc", story)
