@@ -26,7 +26,7 @@ from eco.core.decision import Decision, Memory
 from eco.core.model import Data, Intent, Observation, Running
 from eco.core.sight import Known
 from eco.core.steps import Adopt, Found, Hold, Start, Stop, Swap
-from eco.core.stopping import detained, dismissed
+from eco.core.stopping import dismissed, indispensable, unremovable
 from eco.core.tick import tick
 from eco.core.view import view_of
 from eco.errors import Corrupt, Refused, Unavailable
@@ -349,9 +349,11 @@ class Loop:
             return "this node is leaving already"
         self.intent = replace(self.intent, leaving_since=self.world.now())
         self.wake()
-        if self._seen is not None and (stays := detained(view_of(self._seen))):
-            return f"{stays}, however long that takes; then it hands over, waits to be removed, and ends"
-        return "this node hands over, waits to be removed, and ends"
+        view, then = view_of(self._seen) if self._seen else None, "hands over, waits to be removed, and ends"
+        if view is not None and indispensable(view):
+            return f"the others have no quorum without this node: it stays until they have; then it {then}"
+        why = unremovable(view) if view is not None else ""
+        return f"{why}: this node stays until the store is back; then it {then}" if why else f"this node {then}"
 
     def ask_to_defragment(self) -> str:
         """`eco defragment`: rewrite my database in its turn, however little is free in it.

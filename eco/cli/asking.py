@@ -25,9 +25,9 @@ NOT_ALLOWED = 401
 def leave(config: ConfigOption = DEFAULT, output: OutputOption = Output.TEXT) -> None:
     """Take this node out of the cluster for good: hand over, be removed, stop.
 
-    The others go on without it; its data stays where it is. Where they would
-    have no quorum, or the store is away, it goes on serving until it can be
-    removed. [bold]eco status[/bold] shows how far it is.
+    The others go on without it; its data stays where it is. A voter serves
+    on until it is removed, which takes the store, and a quorum without it.
+    [bold]eco status[/bold] shows how far it is.
     """
     _ask("leave", config, output)
 

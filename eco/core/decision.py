@@ -151,8 +151,6 @@ class Memory(Struct, frozen=True):
     """Since when peers have belonged to another registry than I."""
     slow_since: float | None = None
     """Since when my etcd has led with a slow disk."""
-    needed: float | None = None
-    """When I was last `stopping.detained`, although I was asked to leave."""
     let_go: frozenset[str] = frozenset()
     """As the leader's agent: who had its turn, and has not been seen to run since it stopped."""
 

@@ -27,7 +27,7 @@ class Policy(Struct, frozen=True):
     ticket_patience: float = 5.0
     """Without an answer from the leader's agent for this long, go by what the peers report."""
     leave_patience: float = 60.0
-    """A leaving node waits this long to be removed, then stops; after `eco leave`, only if a quorum is left."""
+    """A leaving node waits this long to be removed, then stops; after `eco leave`, a voter only if nobody stays."""
     alive_watch: float = 150.0
     """How long the `alive` counter must have been watched standing still before a number is claimed that no disk proves
     to be free, and before a person's word that a voter is lost counts. The agents of a cluster that serves beat in

@@ -236,7 +236,7 @@ def _leave(view: View, memory: Memory, policy: Policy) -> Step:
     if not isinstance(view.o.process, Running):
         return _left(view, memory, policy, view.o.process, final=final)
     waited = view.o.now - asked if asked is not None else 0.0
-    if final and waited >= policy.leave_patience and not _lately(view, memory, policy):
+    if final and waited >= policy.leave_patience and not detained(view):
         stays = f"; {why}: my member stays on etcd's list" if (why := unremovable(view)) else ""
         return Stop(f"asked to leave {waited:.0f} s ago; waiting no longer to be removed{stays}", then_exit=True)
     if view.leading:
@@ -246,17 +246,14 @@ def _leave(view: View, memory: Memory, policy: Policy) -> Step:
         return look_after(view, memory, policy) or Hold("I am leaving, but nobody can take over leadership")
     if view.removed:
         return Stop("I have been removed from the cluster", then_exit=final)
-    needed = (
-        "; without me there is no quorum until then (to stay, restart eco)" if final and indispensable(view) else ""
-    )
+    return Hold(f"leaving: {_awaited(view)}")
+
+
+def _awaited(view: View) -> str:
     stuck = f"; {why}" if (why := unremovable(view)) else ""
-    return Hold(f"leaving: awaiting my removal by the leader's agent{stuck}{needed}")
-
-
-def _lately(view: View, memory: Memory, policy: Policy) -> bool:
-    """Whether I was detained a moment ago: from then on I can be removed, which takes a few looks."""
-    last = memory.needed if view.o.intent.stopping_since is None else None
-    return last is not None and view.o.now - last < policy.stop_patience
+    asked = view.o.intent.leaving_since is not None and indispensable(view)
+    needed = "; without me there is no quorum until then (to stay, restart eco)" if asked else ""
+    return f"awaiting my removal by the leader's agent{stuck}{needed}"
 
 
 def unremovable(view: View) -> str:
@@ -267,39 +264,32 @@ def unremovable(view: View) -> str:
     return f"no voter is removed while the store cannot be asked ({registry.because})"
 
 
-def needed_at(view: View, memory: Memory) -> float | None:
-    """What to remember as `Memory.needed`."""
-    return view.o.now if view.o.intent.leaving_since is not None and detained(view) else memory.needed
+def detained(view: View) -> bool:
+    """Whether a node that was asked to leave stays until it is removed: as a voter it would be missed by who stays, be
+    it for their quorum, or for its word that it has no data. No supervisor waits for its end.
 
-
-def detained(view: View) -> str:
-    """Why a node that was asked to leave stays: its end as a voter would cost the others quorum, or reserve."""
-    if view.o.intent.stopping_since is not None:
-        return ""
-    if indispensable(view):
-        return "the others have no quorum without this node: it stays until they have"
-    why = unremovable(view)
-    return f"{why}: this node stays until it can be" if why else ""
+    Where no etcd tells who votes, and none serves, the records do; without them I may be a voter. A generation that has
+    had no voter but me awaits all who are desired.
+    """
+    recorded = () if view.quorum_seen else (v.name for voters in view.voter_sets for v in voters)
+    voters = set(_voting_names(view) or recorded)
+    votes = view.o.me in voters or (not voters and view.registry is None)
+    leavers = {view.o.me, *(name for name, r in view.reports.items() if r.leaving)}
+    placed = [name for name in leavers if view.presence(name) is not Presence.LEAVING]
+    coming = len(view.recorded) <= 1 and (view.group is None or view.group.desired > len(placed))
+    staying = coming or not {*voters, *view.reports} <= leavers
+    return view.o.intent.stopping_since is None and staying and votes
 
 
 def indispensable(view: View) -> bool:
-    """Whether nodes that stay would have no quorum without me, and no supervisor waits for my end. Where no etcd tells
-    who votes, and none serves, the records do. A generation that has had no voter but me awaits all who are desired."""
-    recorded = () if view.quorum_seen else (v.name for voters in view.voter_sets for v in voters)
-    voters = set(_voting_names(view) or recorded)
-    leavers = {view.o.me, *(name for name, r in view.reports.items() if r.leaving)}
-    coming = len(view.recorded) <= 1 and (view.group is None or view.group.desired > len(leavers))
-    staying = coming or not {*voters, *view.reports} <= leavers
-    needed = view.o.me in voters and not affordable(view, view.o.me)
-    return view.o.intent.stopping_since is None and staying and needed
+    """Whether those for whom I am `detained` would have no quorum without me."""
+    return detained(view) and not affordable(view, view.o.me)
 
 
 def _left(view: View, memory: Memory, policy: Policy, process: Stopped, *, final: bool) -> Step:
     why = dormant(view, memory, policy)
     belongs = not (process.exit is Exit.REMOVED or memory.cautions.rival)
-    needed = detained(view) if belongs else ""  # without data, too: that it has none is what a recovery awaits
-    if belongs and not needed and view.my_member is not None and _lately(view, memory, policy):
-        needed = "awaiting my removal by the leader's agent"
+    needed = belongs and detained(view)
     if final and not needed:
         return Stop("asked to leave; etcd has stopped", then_exit=True)
     if view.o.upkeep.rewriting:
@@ -311,5 +301,5 @@ def _left(view: View, memory: Memory, policy: Policy, process: Stopped, *, final
             return Hold(doubt)
         return Start(f"{why}; it is started once more, so that it can be removed in order")
     if final:
-        return Hold(f"asked to leave, and etcd does not run; {needed}")
+        return Hold(f"asked to leave, and etcd does not run: {_awaited(view)}")
     return Hold("this node is not part of the cluster, and the provider is taking it away")

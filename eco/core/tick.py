@@ -13,7 +13,7 @@ from eco.core.memory import remember
 from eco.core.sight import Unknown
 from eco.core.situation import contradiction
 from eco.core.steps import Hold, Restart, Rewrite
-from eco.core.stopping import let_go, needed_at, ticket
+from eco.core.stopping import let_go, ticket
 from eco.core.vetting import vet
 from eco.core.view import View, view_of
 
@@ -41,7 +41,6 @@ def tick(memory: Memory, o: Observation, policy: Policy) -> Decision:
     remembered = replace(remembered, renewing=renewal.asks(view, remembered, policy))
     granted = ticket(view, remembered, policy)
     remembered = replace(remembered, ticket=granted, let_go=let_go(view, remembered, granted))
-    remembered = replace(remembered, needed=needed_at(view, remembered))
     turn = view.o.me == (granted if view.leading else view.leaders_ticket)
     upgrades = remembered.renewing and turn and renewal.unsaved(view, remembered, policy)
     remembered = replace(remembered, unsaved=upgrades or adrift.unsaved(view, remembered))

@@ -81,7 +81,7 @@ removed = replace(idle, theirs=Theirs.NOT_LISTED)
 deleted = replace(idle, lies=Lies.LOST)
 
 ARROWS: tuple[tuple[World, Situation, type[Step], World | None, End], ...] = (
-    (replace(idle, asks=Asks.LEAVE_LONG), Situation.LEAVING, Stop, None, None),
+    (replace(idle, asks=Asks.LEAVE_LONG, theirs=Theirs.NOT_LISTED), Situation.LEAVING, Stop, None, None),
     (replace(dormant, asks=Asks.STOP), Situation.STOPPING, Stop, None, None),
     (chartered, Situation.CHARTERED, Start, serving, Situation.SERVING),
     (chartered, Situation.CHARTERED, Start, waiting, Situation.WAITING_FOR_QUORUM),

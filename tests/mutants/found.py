@@ -956,8 +956,8 @@ FOUND = (
     mutant(
         "found: who is asked to leave takes the quorum along",
         "eco/core/stopping.py",
-        " and not _lately(view, memory, policy):",
-        ":",
+        "leave_patience and not detained(view):",
+        "leave_patience:",
         "tests/sim/test_ordinary_life.py::test_who_is_asked_to_leave_stays_while_the_others_need_it",
     ),
     mutant(
@@ -1166,8 +1166,8 @@ FOUND = (
     mutant(
         "found: a leaver ends before it could be removed",
         "eco/core/stopping.py",
-        "view.o.now - last < policy.stop_patience",
-        "view.o.now == last",
+        "leave_patience and not detained(view):",
+        "leave_patience and not indispensable(view):",
         "tests/sim/test_ordinary_life.py::test_who_stays_for_the_others_takes_part_in_their_recovery",
     ),
     mutant(
@@ -1271,8 +1271,8 @@ FOUND = (
     mutant(
         "found: a leaver does not await the store",
         "eco/core/stopping.py",
-        "and detained(view) else",
-        "and indispensable(view) else",
+        "and staying and votes",
+        "and staying and votes and view.registry is not None",
         "tests/sim/test_ordinary_life.py::test_a_leaver_serves_on_while_the_store_is_away_and_is_removed_after_that",
     ),
     mutant(
@@ -1285,8 +1285,8 @@ FOUND = (
     mutant(
         "found: a wiped leaver ends at once",
         "eco/core/stopping.py",
-        'detained(view) if belongs else ""',
-        'detained(view) if belongs and why else ""',
+        "needed = belongs and detained(view)",
+        "needed = belongs and why and detained(view)",
         "tests/sim/test_surplus_nodes.py::test_a_wiped_voter_that_is_asked_to_leave_stays_as_a_witness",
     ),
     mutant(

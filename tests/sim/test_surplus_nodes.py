@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+import pytest
+
 from eco.core.model import Presence
 from eco.sim.stage import Stage, healthy
 from tests.sim.stories import (
@@ -32,6 +34,12 @@ def scale_in(stage: Stage, *machines: Machine) -> None:
     for machine in machines:
         machine.presence = Presence.LEAVING
     stage.provider.desired -= len(machines)
+
+
+def ask_to_leave(machine: Machine) -> None:
+    machine.supervised, agent = False, machine.agent
+    assert agent is not None
+    agent.call(agent.loop.ask_to_leave)
 
 
 def test_founders_begin_although_the_group_has_shrunk_since_their_charter() -> None:
@@ -119,17 +127,19 @@ def test_who_has_missed_a_recovery_stops_its_etcd() -> None:
     told("abcde", story, policy=AVAILABLE)
 
 
-def test_a_wiped_voter_that_is_asked_to_leave_stays_as_a_witness() -> None:
+@pytest.mark.parametrize("trouble", ["", "503"])
+def test_a_wiped_voter_that_is_asked_to_leave_stays_as_a_witness(trouble: str) -> None:
     async def story(stage: Stage) -> None:
         leaver, other = followers(stage)
+        stage.store.down = trouble
         wipe(leaver)
         wipe(other)
         await stage.for_seconds(3)
-        leaver.supervised, agent = False, leaver.agent
-        assert agent is not None
 
-        agent.call(agent.loop.ask_to_leave)
+        ask_to_leave(leaver)
 
+        await stage.for_seconds(5)
+        stage.store.down = ""
         await stage.until(founded(2), WELL, "recovered")
         await stage.until(lambda _: leaver.agent is None, WELL, "it has left")
 
@@ -161,10 +171,8 @@ def test_who_has_awaited_the_store_without_its_etcd_also_awaits_its_removal() ->
         leaver.set_paused(paused=True)
         await stage.for_seconds(5)
         leaver.kill_etcd()
-        leaver.supervised, agent = False, leaver.agent
-        assert agent is not None
         await stage.for_seconds(20)
-        agent.call(agent.loop.ask_to_leave)
+        ask_to_leave(leaver)
         await stage.for_seconds(LONG)
 
         stage.store.down = ""
@@ -173,3 +181,37 @@ def test_who_has_awaited_the_store_without_its_etcd_also_awaits_its_removal() ->
         assert len(serving(stage).voters()) == 2
 
     told("abc", story)
+
+
+def test_two_that_leave_together_end_no_sooner_than_they_are_removed() -> None:
+    async def story(stage: Stage) -> None:
+        first, leavers = leader(stage), followers(stage)
+        first.set_paused(paused=True)
+        await stage.for_seconds(5)
+
+        for machine in leavers:
+            ask_to_leave(machine)
+
+        await stage.for_seconds(LONG)
+        assert all(machine.process for machine in leavers)
+        first.set_paused(paused=False)
+        await stage.until(lambda _: not any(machine.agent for machine in leavers), WELL, "they have ended")
+        assert len(serving(stage).voters()) == 1
+
+    told("abc", story)
+
+
+def test_an_only_voter_awaits_who_is_desired_although_another_is_surplus() -> None:
+    async def story(stage: Stage) -> None:
+        surplus = stage.add("c")
+        surplus.presence, stage.provider.desired = Presence.LEAVING, 2
+        surplus.start_agent()
+        await stage.for_seconds(20)
+
+        ask_to_leave(stage.machines["a"])
+
+        await stage.for_seconds(LONG)
+        stage.add("b").start_agent()
+        await stage.until(healthy("b"), WELL, "succeeded")
+
+    told("a", story)

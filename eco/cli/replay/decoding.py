@@ -198,6 +198,5 @@ _MEMORY: dict[str, Read] = {
     "joined": _plain(tuple[str, float] | None),
     "apart_since": _plain(float | None),
     "slow_since": _plain(float | None),
-    "needed": _plain(float | None),
     "let_go": _plain(frozenset[str]),
 }
