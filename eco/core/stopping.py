@@ -265,8 +265,14 @@ def unremovable(view: View) -> str:
 
 
 def detained(view: View) -> bool:
-    """Whether a node that was asked to leave stays until it is removed: as a voter it would be missed by who stays, be
-    it for their quorum, or for its word that it has no data. No supervisor waits for its end.
+    """Whether a node that was asked to leave stays until it is removed. Not where a supervisor waits for its end; nor
+    where it lacks its volume, and so cannot tell the cluster that serves which member is to go."""
+    nameless = view.quorum_seen and view.holding is Holding.LATE and not view.my_id
+    return view.o.intent.stopping_since is None and not nameless and (_missed(view) or unremovable(view) != "")
+
+
+def _missed(view: View) -> bool:
+    """Whether who stays counts on me as a voter, be it for their quorum, or for my word that I have no data.
 
     Where no etcd tells who votes, and none serves, the records do; without them I may be a voter. A generation that has
     had no voter but me awaits all who are desired.
@@ -278,12 +284,12 @@ def detained(view: View) -> bool:
     placed = [name for name in leavers if view.presence(name) is not Presence.LEAVING]
     coming = len(view.recorded) <= 1 and (view.group is None or view.group.desired > len(placed))
     staying = coming or not {*voters, *view.reports} <= leavers
-    return view.o.intent.stopping_since is None and staying and votes
+    return staying and votes
 
 
 def indispensable(view: View) -> bool:
     """Whether those for whom I am `detained` would have no quorum without me."""
-    return detained(view) and not affordable(view, view.o.me)
+    return detained(view) and _missed(view) and not affordable(view, view.o.me)
 
 
 def _left(view: View, memory: Memory, policy: Policy, process: Stopped, *, final: bool) -> Step:
@@ -302,4 +308,6 @@ def _left(view: View, memory: Memory, policy: Policy, process: Stopped, *, final
         return Start(f"{why}; it is started once more, so that it can be removed in order")
     if final:
         return Hold(f"asked to leave, and etcd does not run: {_awaited(view)}")
+    if belongs and _missed(view):
+        return Hold(f"the provider is taking this node away, and its etcd does not run: {_awaited(view)}")
     return Hold("this node is not part of the cluster, and the provider is taking it away")

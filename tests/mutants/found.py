@@ -1271,8 +1271,8 @@ FOUND = (
     mutant(
         "found: a leaver does not await the store",
         "eco/core/stopping.py",
-        "and staying and votes",
-        "and staying and votes and view.registry is not None",
+        "and not nameless and (",
+        "and view.registry is not None and not nameless and (",
         "tests/sim/test_ordinary_life.py::test_a_leaver_serves_on_while_the_store_is_away_and_is_removed_after_that",
     ),
     mutant(

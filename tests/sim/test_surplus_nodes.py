@@ -19,6 +19,7 @@ from tests.sim.stories import (
     founded,
     isolate,
     leader,
+    mount_late,
     played,
     serving,
     told,
@@ -215,3 +216,32 @@ def test_an_only_voter_awaits_who_is_desired_although_another_is_surplus() -> No
         await stage.until(healthy("b"), WELL, "succeeded")
 
     told("a", story)
+
+
+def test_an_only_voter_that_says_it_awaits_the_store_does() -> None:
+    async def story(stage: Stage) -> None:
+        only = stage.machines["a"]
+        stage.store.down = "503"
+        await stage.for_seconds(20)
+
+        ask_to_leave(only)
+
+        await stage.for_seconds(LONG)
+        assert only.process is not None
+        stage.store.down = ""
+        await stage.until(lambda _: only.agent is None, WELL, "it has ended")
+
+    told("a", story)
+
+
+def test_who_lacks_its_volume_awaits_no_removal_as_none_would_come() -> None:
+    async def story(stage: Stage) -> None:
+        leaver, _ = followers(stage)
+        mount_late(leaver)
+        await stage.for_seconds(20)
+
+        ask_to_leave(leaver)
+
+        await stage.until(lambda _: leaver.agent is None, WELL, "it has ended")
+
+    told("abc", story)
