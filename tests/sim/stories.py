@@ -99,6 +99,13 @@ def wipe(machine: Machine) -> None:
     machine.power_on()
 
 
+def ask_to_leave(machine: Machine) -> None:
+    """`eco leave`; nobody starts its agent again."""
+    machine.supervised, agent = False, machine.agent
+    assert agent is not None
+    agent.call(agent.loop.ask_to_leave)
+
+
 def mount_late(machine: Machine) -> Volume:
     """It reboots, and finds an empty directory of its root disk where its volume, which is returned, will be."""
     right = machine.volume

@@ -16,6 +16,7 @@ from tests.sim.stories import (
     LONG,
     SEED,
     WELL,
+    ask_to_leave,
     destroy,
     followers,
     founded,
@@ -463,11 +464,11 @@ def test_who_is_needed_says_so_to_whoever_asks_it_to_leave() -> None:
 def test_a_leaver_says_that_it_awaits_the_store_and_that_it_ends_as_a_member() -> None:
     async def story(stage: Stage) -> None:
         leaver, _ = followers(stage)
-        leaver.supervised, agent = False, leaver.agent
+        agent = leaver.agent
         assert agent is not None
         stage.store.down = "503"
 
-        agent.call(agent.loop.ask_to_leave)
+        ask_to_leave(leaver)
 
         await stage.for_seconds(30)
         assert "no voter is removed while the store cannot be asked (503" in stage.scene()
@@ -482,11 +483,11 @@ def test_a_leaver_says_that_it_awaits_the_store_and_that_it_ends_as_a_member() -
 def test_a_leaver_serves_on_while_the_store_is_away_and_is_removed_after_that() -> None:
     async def story(stage: Stage) -> None:
         leaver, _ = followers(stage)
-        leaver.supervised, agent = False, leaver.agent
+        agent = leaver.agent
         assert agent is not None
         stage.store.down = "503"
 
-        agent.call(agent.loop.ask_to_leave)
+        ask_to_leave(leaver)
 
         await stage.for_seconds(LONG)
         assert leaver.process is not None

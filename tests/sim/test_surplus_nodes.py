@@ -15,6 +15,7 @@ from tests.sim.stories import (
     LONG,
     SEED,
     WELL,
+    ask_to_leave,
     followers,
     founded,
     isolate,
@@ -35,12 +36,6 @@ def scale_in(stage: Stage, *machines: Machine) -> None:
     for machine in machines:
         machine.presence = Presence.LEAVING
     stage.provider.desired -= len(machines)
-
-
-def ask_to_leave(machine: Machine) -> None:
-    machine.supervised, agent = False, machine.agent
-    assert agent is not None
-    agent.call(agent.loop.ask_to_leave)
 
 
 def test_founders_begin_although_the_group_has_shrunk_since_their_charter() -> None:
