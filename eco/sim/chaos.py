@@ -43,6 +43,8 @@ EARLY, BIRTH = 7, 3
 """One of so many seeds begins its faults within the seconds that a birth takes."""
 RECOVERIES = 3
 """One of so many seeds loses its quorum for good, and has those waylaid who recover from that."""
+CHURNS = 4
+"""In one of so many seeds machines lag, and are replaced in order, around the other faults."""
 LASTS = (2.0, 12.0, 40.0, 40.0, 200.0, 600.0)
 GAPS = (0.0, 0.0, 3.0, 15.0, 60.0, 200.0)
 LATER = (0.0, 60.0, 200.0, 300.0)
@@ -112,11 +114,12 @@ def drawn(seed: int) -> Plan:
     while len(faults) < least or (not healing and at < LENGTH):
         faults.append(Fault(at, dice.choice(kinds), dice.randrange(1 << 30), dice.choice(LASTS)))
         at += dice.choice(GAPS if len(faults) < least else LATER)
+    faults = [*_recoveries(seed, faults), *faults]
     return Plan(
         seed,
         dice.choice(("a", "ab", "abc", "abc", "abc", "abc", "abcd", "abcde")),
         Policy(recovery_waits=dice.random() < 0.7),  # noqa: PLR2004 - mostly
-        tuple(sorted((*_recoveries(seed, faults), *faults), key=lambda fault: fault.at)),
+        tuple(sorted((*_churn(seed, faults), *faults), key=lambda fault: fault.at)),
         dice.choice((60.0, 300.0, 1800.0)),
         healing,
         _habits(seed),
@@ -135,6 +138,14 @@ def _recoveries(seed: int, faults: list[Fault]) -> list[Fault]:
         at = max(GROWN, fault.at - dice.choice((0.0, 10.0, 15.0, 40.0)))
         more.append(Fault(at, "waylay", dice.randrange(1 << 30), dice.choice(LASTS[3:])))
         more.append(Fault(at, "decimate", dice.randrange(1 << 30), dice.choice(LASTS)))
+    return more
+
+
+def _churn(seed: int, faults: list[Fault]) -> list[Fault]:
+    dice, more = seeded(seed, "churn"), list[Fault]()
+    for fault in dice.choices(faults, k=dice.randint(2, 6) if seed % CHURNS == CHURNS - 1 else 0):
+        at = max(0.0, fault.at + dice.choice((-15.0, -3.0, 0.0, 3.0, 15.0)))
+        more.append(Fault(at, dice.choice(("starve", "refresh")), dice.randrange(1 << 30), dice.choice(LASTS)))
     return more
 
 
@@ -288,6 +299,19 @@ class Chaos:
             self.terminate(machine)
             self.newcomer()
 
+    def hook(self, machine: Machine) -> None:
+        """A machine leaves, and is terminated as soon as its agent lets it: never with the last copy of a write."""
+        machine.presence, judge = Presence.LEAVING, self.stage.judge
+        if machine.name not in self.stage.machines:
+            return
+        if not machine.released:
+            self.stage.later(1.0, partial(self.hook, machine))
+            return
+        lost = judge.unheld()
+        self.terminate(machine)
+        if last := judge.unheld() - lost:
+            judge.violated(f"I6: {machine.name} lets its instance end with the last copy of {len(last)} writes")
+
     def terminate(self, machine: Machine) -> None:
         """A machine that leaves is terminated."""
         if machine.name in self.stage.machines:
@@ -319,7 +343,7 @@ class Chaos:
 
     def _ended(self, stage: Stage) -> bool:
         staying = [name for name, m in stage.machines.items() if m.presence.value == "present"]
-        return healthy(staying)(stage) or self._given_up()
+        return (healthy(staying)(stage) and len(staying) == len(stage.machines)) or self._given_up()
 
     def _given_up(self) -> bool:
         """Nothing is left on any disk, and no snapshot that is sound; and that is what the agents say."""

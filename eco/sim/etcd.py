@@ -134,6 +134,10 @@ class Files:
     grown: int = 0
     """Bytes by which history has made its database grow: they stay until that is rewritten."""
 
+    def goes_on_from(self, base: Entry) -> bool:
+        """Whether its log, which has lost its database, can be applied to one that has come so far."""
+        return self.baseless and self.log is not None and base.index >= self.begins and self.log.holds(base)
+
 
 @dataclass(eq=False)
 class Process:

@@ -246,6 +246,14 @@ def slow_disk(chaos: Chaos, machine: Machine, dice: random.Random, lasts: float)
     chaos.later(lasts, partial(setattr, machine.volume, "sync", SYNC))
 
 
+def starve(chaos: Chaos, machine: Machine, dice: random.Random, lasts: float) -> None:
+    """Let its etcd hear the leader, and get no entries."""
+    del dice
+    if (files := machine.volume.files) is not None:
+        files.starved = True
+        chaos.later(lasts, partial(setattr, files, "starved", False))
+
+
 def late(chaos: Chaos, machine: Machine, dice: random.Random, lasts: float) -> None:
     """Reboot, and mount the volume only later: an empty directory of the root disk is there until then."""
     del dice
@@ -312,6 +320,14 @@ def shrink(chaos: Chaos, machine: Machine, dice: random.Random, lasts: float) ->
         machine.presence = Presence.LEAVING
         chaos.stage.provider.desired -= 1
         chaos.stage.later(max(lasts, 90.0), lambda: chaos.terminate(machine))
+
+
+def refresh(chaos: Chaos, machine: Machine, dice: random.Random, lasts: float) -> None:
+    """Have it leave, or all of them, held by a lifecycle hook; new ones come."""
+    del lasts
+    for each in dice.choice(([machine], [machine], list(chaos.stage.machines.values()))):
+        chaos.hook(each)
+        chaos.newcomer()
 
 
 # ------------------------------------------------------------ what is between and around them
@@ -552,5 +568,7 @@ COMMON: dict[str, Strike] = {
 """What any plan draws from. One more here is another plan for every seed."""
 HABITS = (claims, any_names, impatient)
 """What is so from the beginning of a play, or not at all."""
-FAULTS: dict[str, Strike] = COMMON | {strike.__name__: strike for strike in (*HABITS, reclaim, decimate, waylay)}
+FAULTS: dict[str, Strike] = COMMON | {
+    strike.__name__: strike for strike in (*HABITS, reclaim, decimate, waylay, starve, refresh)
+}
 """Every fault by its name."""

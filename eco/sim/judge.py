@@ -23,7 +23,7 @@ from eco.sim.trace import Violation
 from eco.snapshots import naming
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator
+    from collections.abc import Collection, Iterable, Iterator
     from pathlib import Path
 
     from eco.core.decision import Decision
@@ -395,21 +395,26 @@ class Judge:
         return [key for key in self._stage.sound_snapshots() if now - self.stored[key].at > STEADY]
 
     def _reach(self, founder: Machine) -> Reach:
-        """What can be read on machines that the founder has heard for a while."""
+        """What can be read on machines that the founder has heard for a while, also with another's database."""
         network = self._stage.network
-        return [
-            one
+        heard = [
+            machine
             for machine in self._stage.machines.values()
             if machine.answers and self._steady(machine) and network.both(founder.name, machine.name)
             if machine is founder or not network.etcd_alone
-            for one in self.logs(machine.name, machine.volume)
         ]
+        bases = [self.stored[key].log for key in self._sound_snapshots()]
+        bases += [f.applied for m in heard if (f := m.volume.files) and f.applied and not f.rotten]
+        return [one for machine in heard for one in self.logs(machine.name, machine.volume, bases)]
 
-    def logs(self, name: str, volume: Volume) -> Reach:
-        """The logs on a volume that can be read."""
+    def logs(self, name: str, volume: Volume, bases: Collection[Entry] = ()) -> Reach:
+        """The logs on a volume that can be read: with their own databases, or with one of those that have applied
+        `bases`."""
         every = ((MEMBER, volume.files), *((place, aside.files) for place, aside in volume.asides.items()))
         return [
-            (f"{name}:{place}", f.log) for place, f in every if f is not None and f.log is not None and not f.rotten
+            (f"{name}:{place}", f.log)
+            for place, f in every
+            if f is not None and f.log is not None and (not f.rotten or any(map(f.goes_on_from, bases)))
         ]
 
     def _majority(self, charter: Charter, missing: set[int]) -> None:

@@ -337,7 +337,7 @@ class StageEtcd(Port):
         """The cluster that will make a change, as it has a leader: it was asked to."""
         cluster, process = await self._answering(urls)
         one = cluster.members.get(process.files.member)
-        if cluster.led(process) is None or one is None or one.is_learner:
+        if cluster.led(process) is None or one is None or one.is_learner or not cluster.commits():
             await self._silence(ONE_CHANGE)
         if process.mistrusts and what.startswith(("add", "remove")):
             raise Refused("etcdserver: unhealthy cluster")
@@ -508,8 +508,8 @@ class StageTools(Port):
         return self._machine.left_behind() / DATABASE
 
     def _goes_on(self, files: Files, spare: Path | None) -> bool:
-        base = self._stage.entries.get(spare.read_bytes()) if spare and files.baseless else None
-        return base is not None and base.index >= files.begins
+        base = self._stage.entries.get(spare.read_bytes()) if spare else None
+        return base is not None and files.goes_on_from(base)
 
     def _kills(self, db: Path) -> bool:
         return db.read_bytes() in self._garbled

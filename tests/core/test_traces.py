@@ -131,6 +131,14 @@ def test_a_contradiction_is_an_alarm_whatever_else_is_asked_of_the_node(asks: As
     assert tick(Memory(), o, Policy()).alarms[0].startswith("CONTRADICTION: my etcd serves generation 1")
 
 
+@pytest.mark.parametrize(("book", "copies"), [(Book.NEWER, False), (Book.CONFIRMED, True)])
+def test_a_contradiction_is_not_blamed_on_copies_of_machines(book: Book, *, copies: bool) -> None:
+    """1. Both generations count in the store, and another store would only hide that."""
+    o = observation(replace(leading((Says.VOTER, Seat.VOTER)), book=book))
+    alarms = tick(Memory(), replace(o, upkeep=replace(o.upkeep, contested=True)), Policy()).alarms
+    assert any("copies of machines" in alarm for alarm in alarms) == copies
+
+
 # ---------------------------------------------------------------- 2, 7, 8, 24: rosters
 
 

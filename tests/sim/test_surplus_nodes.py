@@ -240,3 +240,24 @@ def test_who_lacks_its_volume_awaits_no_removal_as_none_would_come() -> None:
         await stage.until(lambda _: leaver.agent is None, WELL, "it has ended")
 
     told("abc", story)
+
+
+def test_founders_whose_etcd_never_started_make_way_for_those_with_better_flags() -> None:
+    stage = Stage(SEED, "abc")
+
+    async def story() -> None:
+        founders = list(stage.machines.values())
+        for machine in founders:
+            machine.flags = {"feature-gates": "x"}
+        stage.start()
+        await stage.until(lambda _: stage.scene().count("restart this agent") == len(founders), WELL, "given up")
+
+        for machine in founders:
+            machine.presence = Presence.LEAVING
+        for name in "def":
+            stage.add(name).start_agent()
+
+        await stage.until(healthy("def"), WELL, "born")
+        await stage.until(lambda _: all(machine.released for machine in founders), WELL, "released")
+
+    played(stage, story)
