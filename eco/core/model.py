@@ -827,14 +827,14 @@ class Report(Struct, frozen=True):
     borrows: Loan | None = None
     """Whose database its log awaits, which goes on neither from its own nor from a snapshot."""
     lends: bool = False
-    """It would store its frozen database for such a log."""
+    """It would store its database for such a log, which is frozen or cannot be started."""
     lent: tuple[str, ...] = ()
     """The snapshots as which it has done so, for this claim."""
 
     @property
     def hindrance(self) -> str:
         """What keeps it from its part in a recovery; "" when nothing does."""
-        return self.unable or ("it is paused" if self.paused else "")
+        return self.unable or ("it is paused" if self.paused else "" if self.frozen else "it has not frozen its data")
 
 
 # ---------------------------------------------------------------- the whole

@@ -336,8 +336,7 @@ def loan(view: View, log: DataSet) -> Loan | None:
     """Of the other survivors of a log's generation whose database is not in the store, the one with most, and last who
     is hindered; None where there is none. A snapshot that has more does not excuse one: it may be rotten."""
     stored = {s.key for s in archive.snapshots} if (archive := archive_of(view)) else set()
-    frozen = (r for r in view.reports.values() if view.binds(r.frozen, r.generation))
-    willing = {r.name: r for r in frozen if r.lends and stored.isdisjoint(r.lent)}
+    willing = {r.name: r for r in view.reports.values() if r.lends and stored.isdisjoint(r.lent)}
     theirs = [s for s in data_sets(view) if s.holder in willing and (s.place, s.generation) == (MEMBER, log.generation)]
     first = max(theirs, key=lambda s: (not willing[s.holder].hindrance, _last(s)), default=None)
     return Loan(first.holder, len(willing[first.holder].lent)) if first is not None else None

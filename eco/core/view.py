@@ -715,9 +715,10 @@ class View:
 
     @property
     def lends(self) -> bool:
-        """I have pledged my data, and would store its database for another's log."""
-        pledged = self.disk is not None and self.disk.stamp.pledge is not None
-        return pledged and all(self.lent) and len(self.lent) < LOANS
+        """My data cannot change, and I would store its database for another's log. Damaged data says so before its
+        pledge, which nobody awaits."""
+        fixed = self.spoiled or (self.disk is not None and self.disk.stamp.pledge is not None)
+        return fixed and all(self.lent) and len(self.lent) < LOANS
 
     def alive(self, voter: Voter) -> bool:
         """Whether this voter's etcd is seen to run."""

@@ -1296,4 +1296,18 @@ FOUND = (
         ":",
         "tests/sim/test_surplus_nodes.py::test_founders_begin_although_the_group_has_shrunk_since_their_charter",
     ),
+    mutant(
+        "found: only who has frozen is asked for a database",
+        "eco/core/view.py",
+        "fixed = self.spoiled or (",
+        "fixed = (",
+        "tests/sim/test_lent_databases.py::test_a_removed_member_that_has_not_frozen_yet_is_asked_for_its_database",
+    ),
+    mutant(
+        "found: a founder that has given up keeps its successors waiting",
+        "eco/core/lifecycle.py",
+        " and not leaves:",
+        ":",
+        "tests/sim/test_surplus_nodes.py::test_founders_whose_etcd_never_started_make_way_for_those_with_better_flags",
+    ),
 )

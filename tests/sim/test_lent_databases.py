@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from eco.core.model import MEMBER
+from eco.core.model import MEMBER, Presence
 from eco.core.survivors import SPARES
 from eco.sim.stage import Stage, healthy
 from tests.sim.stories import (
@@ -280,3 +280,32 @@ def test_a_database_is_lent_after_a_founder_was_destroyed_with_its_generation() 
         await stage.until(healthy("bc"), WELL, "well")
 
     told("abcde", story)
+
+
+def test_a_removed_member_that_has_not_frozen_yet_is_asked_for_its_database() -> None:
+    """Nobody awaits its pledge, as its data cannot be started."""
+
+    async def story(stage: Stage) -> None:
+        await stage.for_seconds(100)
+        longest, (removed, *others) = leader(stage), followers(stage)
+        files = longest.volume.files
+        assert files is not None
+        files.begins = serving(stage).committed.index
+        removed.presence, stage.provider.desired = Presence.LEAVING, 3
+        await stage.until(lambda _: removed.released, WELL, "removed")
+        await stage.for_seconds(60)
+        removed.set_paused(paused=True)
+        for key in list(stage.snapshots):
+            stage.rot(key)
+
+        longest.lose_power()
+        destroy(stage, (machine.name for machine in others))
+        files.unstartable = files.rotten = files.baseless = True
+        longest.power_on()
+
+        await stage.for_seconds(LONG)
+        assert f"awaiting that of {removed.name} (it is paused)" in said(longest)
+        removed.set_paused(paused=False)
+        await stage.until(founded(2), WELL, "founded")
+
+    told("abcd", story)
