@@ -55,7 +55,10 @@ LIMIT = 1 << 20
 """Bytes of an object that is read as a whole."""
 
 PART = 5 << 20
-"""Bytes of a part, up and down: the least that S3 allows. It allows 10,000 of them, 50 GB."""
+"""Bytes of a part on its way up: the least that S3 allows. It allows 10,000 of them, 50 GB."""
+
+RANGE = 3 << 20
+"""Bytes of one on its way down. Some ten are in memory while a snapshot is restored."""
 
 ATTEMPTS = 3
 """How often a part is asked for."""
@@ -320,7 +323,7 @@ class S3Store:
         first = await self._range(at, 0)
         yield first.pop("Body", b"")
         size = int(first.get("ContentRange", "0").rpartition("/")[2])
-        ranges = (self._range(at, start, IfMatch=first["ETag"]) for start in range(PART, size, PART))
+        ranges = (self._range(at, start, IfMatch=first["ETag"]) for start in range(RANGE, size, RANGE))
         async with aclosing(_abreast(_each(ranges))) as answers:
             async for answer in answers:
                 yield answer["Body"]
@@ -329,7 +332,7 @@ class S3Store:
         """A part of an object, asked for again when its transfer breaks off."""
         for left in reversed(range(ATTEMPTS)):
             try:
-                answer = await self._get(at, start, PART, **same)
+                answer = await self._get(at, start, RANGE, **same)
                 break
             except Unavailable:
                 if not left:

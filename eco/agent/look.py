@@ -139,6 +139,7 @@ class Looker:
             _instead({}) if served else self._probes(disk, registry, group, known, deadline),
             _instead(NOT_ASKED) if served else self._snapshots(disk, registry, peers, deadline),
         )
+        self.world.restoring.reconsider({name for name, r in peers.items() if isinstance(r, Known) and r.value.lends})
         process, work = self.world.child.look(), self.world.restoring.work
         bare = isinstance(disk, Known) and disk.value.data is Data.ABSENT
         if (running and not isinstance(process, Running)) or (busy and not work.busy) or (serves and bare):

@@ -172,6 +172,7 @@ class Restoring:
         self._task: asyncio.Task[None] | None = None
         self._work = Work()
         self._failures = 0
+        self._lenders: set[str] = set()
 
     @property
     def work(self) -> Work:
@@ -179,6 +180,12 @@ class Restoring:
         if self._task is not None and self._task.done() and not self._task.cancelled():
             self._task.result()
         return self._work
+
+    def reconsider(self, lenders: set[str]) -> None:
+        """Let my log count again where one of these peers, who have databases, has come since it gave nothing."""
+        if not self._work.busy and not lenders <= self._lenders:
+            self._lenders |= lenders
+            self._work = replace(self._work, hopeless={k: v for k, v in self._work.hopeless.items() if k != MEMBER})
 
     async def begin(self, job: Job) -> None:
         """Do this job, instead of any other; go on when it is the one under way."""
@@ -220,7 +227,7 @@ class Restoring:
     async def forget(self) -> None:
         """Abandon what is under way and forget what came of it: its number is decided, or its data is another."""
         await self.end()
-        self._job, self._task, self._work, self._failures = None, None, Work(), 0
+        self._job, self._task, self._work, self._failures, self._lenders = None, None, Work(), 0, set()
 
     async def whole(self) -> Path | None:
         """What my stopped etcd's log amounts to with every entry of it; None where the database has come to its end.

@@ -538,8 +538,8 @@ class Work(Struct, frozen=True):
     """The slow work beside the loop that makes a side directory ready; `number` 0 when none was begun.
 
     `stage` and `fraction` (0 to 1) say how far it is while `busy`; `failed` why it ended without success and
-    `not_before` when it may be tried again; `hopeless` names the sources (places, keys) that gave nothing and never
-    will. `gave` has the term and index of the last entry that came of a data set, where its log promised more.
+    `not_before` when it may be tried again; `hopeless` names the sources (places, keys) that gave nothing so far.
+    `gave` has the term and index of the last entry that came of a data set, where its log promised more.
     `borrows` is the database that the source awaits, since `asked_at`; `lent` are the keys under which mine was stored
     for another's log, "" where it cannot be.
     """
@@ -830,11 +830,6 @@ class Report(Struct, frozen=True):
     """It would store its database for such a log, which is frozen or cannot be started."""
     lent: tuple[str, ...] = ()
     """The snapshots as which it has done so, for this claim."""
-
-    @property
-    def hindrance(self) -> str:
-        """What keeps it from its part in a recovery; "" when nothing does."""
-        return self.unable or ("it is paused" if self.paused else "" if self.frozen else "it has not frozen its data")
 
 
 # ---------------------------------------------------------------- the whole

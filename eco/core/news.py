@@ -57,10 +57,11 @@ def _outlived(view: View) -> bool:
 
 def _never_held(view: View) -> bool:
     """Nothing lies on this node's disk, and nothing is awaited there: it has not begun, or has not got further than to
-    be let in. A voter on record is about to begin, or is the witness of its own loss."""
+    be let in. A voter on record is about to begin, or is the witness of its own loss. What is set aside counts where
+    nothing serves."""
     disk = view.disk
     votes = any(voter.name == view.o.me for voters in view.voter_sets for voter in voters)
-    if disk is None or disk.data is not Data.ABSENT or disk.aside or votes:
+    if disk is None or disk.data is not Data.ABSENT or (disk.aside and not view.quorum_seen) or votes:
         return False
     return view.holding is Holding.EMPTY or (disk.stamp.join is not None and not disk.stamp.started)
 

@@ -47,6 +47,7 @@ from eco.core.survivors import (
     data_sets,
     described,
     falls_short,
+    hindrance,
     is_last_word,
     loan,
     no_source,
@@ -215,13 +216,13 @@ def _borrowing(view: View, step: Restore, memory: Memory, policy: Policy) -> Ste
     work = view.o.work
     if asked is None or (work.number, work.source, work.borrows) != (step.number, reference(step.source), asked):
         return replace(step, loan=asked)
-    name, hindrance = asked.lender, view.reports[asked.lender].hindrance
+    name, hindered = asked.lender, hindrance(view, view.reports[asked.lender])
     asked_for = view.o.now - work.asked_at - memory.unwatched  # without the store nobody can lend
     waited = min(asked_for, memory.watched(view.o.now))
-    if hindrance and not policy.recovery_waits and waited >= policy.recovery_patience:
+    if hindered and not policy.recovery_waits and waited >= policy.recovery_patience:
         return step
     way_out = f"see to that, or give up the data of {name} or of {view.o.me}: stop eco there, eco recover --lost NAME"
-    awaited = f"awaiting that of {name} ({hindrance}); {way_out}" if hindrance else f"awaiting that of {name}"
+    awaited = f"awaiting that of {name} ({hindered}); {way_out}" if hindered else f"awaiting that of {name}"
     return Hold(f"{described(step.source)} goes on neither from a snapshot nor from its own database: {awaited}")
 
 

@@ -338,8 +338,14 @@ def loan(view: View, log: DataSet) -> Loan | None:
     stored = {s.key for s in archive.snapshots} if (archive := archive_of(view)) else set()
     willing = {r.name: r for r in view.reports.values() if r.lends and stored.isdisjoint(r.lent)}
     theirs = [s for s in data_sets(view) if s.holder in willing and (s.place, s.generation) == (MEMBER, log.generation)]
-    first = max(theirs, key=lambda s: (not willing[s.holder].hindrance, _last(s)), default=None)
+    first = max(theirs, key=lambda s: (not hindrance(view, willing[s.holder]), _last(s)), default=None)
     return Loan(first.holder, len(willing[first.holder].lent)) if first is not None else None
+
+
+def hindrance(view: View, lender: Report) -> str:
+    """What keeps a peer from storing its database; "" when nothing does."""
+    unfrozen = "" if view.binds(lender.frozen, lender.generation) else "it has not frozen its data"
+    return lender.unable or ("it is paused" if lender.paused else unfrozen)
 
 
 def highest_revision(view: View, number: int = 0, span: int = 0) -> int:

@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
+import asyncio
 import dataclasses
 import hashlib
 import subprocess
 import sys
-from contextlib import aclosing
+from contextlib import aclosing, suppress
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
@@ -16,7 +17,7 @@ from msgspec.structs import replace
 from eco.agent.restoring import EtcdTools, Job, Restoring
 from eco.clock import now
 from eco.core.model import MEMBER, Data, Origin, Side, Stamp
-from eco.errors import Corrupt
+from eco.errors import Corrupt, Refused, Unavailable
 from eco.etcd import bolt, wal
 from eco.etcd.client import EtcdClient
 from eco.etcd.datadir import EtcdDirectory
@@ -287,6 +288,37 @@ async def test_a_database_that_a_leader_has_sent_is_lent_in_place_of_an_older_on
     lent = await EtcdTools(etcd_binaries, 1000).own_database(member, whose)
 
     assert lent == sent
+
+
+async def test_a_log_goes_on_from_the_database_of_a_member_that_was_removed(
+    etcd_binaries: Binaries, addresses: Addresses, tmp_path: Path
+) -> None:
+    servers = founders(etcd_binaries.etcd, addresses.several(3), tmp_path)
+    client, stored, tools = EtcdClient(), Stored(), EtcdTools(etcd_binaries, 1000)
+    removed, kept, _ = servers
+    async with serving(servers, client):
+        await stored.put(kept, "early")
+        whose = (await client.status(removed.urls)).member_id
+        await wait_until(partial(removes, client, kept, whose), 30, "it is removed")
+        await asyncio.to_thread(removed.ended, 20)
+        await kept.served(client)
+        await stored.put(kept, "after the removal")
+    await stored.close()
+    (kept.directory / "member/snap/db").write_bytes(b"\xff" * 8192)
+
+    lent = await tools.own_database(removed.directory / "member", whose)
+    extracted = await tools.extract(kept.directory / "member", tmp_path / "extracted", lambda *_: None, lent)
+
+    assert extracted.dropped is None
+    assert b"after the removal" in extracted.db.read_bytes()
+
+
+async def removes(client: EtcdClient, through: Server, member: str) -> bool:
+    """In its first seconds a cluster calls itself unhealthy."""
+    with suppress(Refused, Unavailable):
+        await client.remove(through.urls, member)
+        return True
+    return False
 
 
 async def test_a_database_is_lent_only_where_it_is_sound_and_the_members_own(

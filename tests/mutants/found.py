@@ -1310,4 +1310,18 @@ FOUND = (
         ":",
         "tests/sim/test_surplus_nodes.py::test_founders_whose_etcd_never_started_make_way_for_those_with_better_flags",
     ),
+    mutant(
+        "found: a log that gave nothing is never tried again",
+        "eco/agent/restoring.py",
+        "not lenders <= self._lenders:",
+        "False:",
+        "tests/sim/test_lent_databases.py::test_a_log_that_was_given_up_is_tried_again_when_somebody_comes_who_has_a_database",
+    ),
+    mutant(
+        "found: what was set aside holds an instance for ever",
+        "eco/core/news.py",
+        "(disk.aside and not view.quorum_seen)",
+        "disk.aside",
+        "tests/sim/test_surplus_nodes.py::test_what_was_set_aside_holds_no_instance_while_a_cluster_serves",
+    ),
 )

@@ -5,8 +5,9 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 import pytest
+from msgspec.structs import replace
 
-from eco.core.model import MEMBER, Presence
+from eco.core.model import MEMBER, Pledge, Presence
 from eco.core.survivors import SPARES
 from eco.sim.stage import Stage, healthy
 from tests.sim.stories import (
@@ -25,6 +26,8 @@ from tests.sim.stories import (
 )
 
 if TYPE_CHECKING:
+    from collections.abc import Callable
+
     from eco.sim.machine import Machine
 
 
@@ -282,30 +285,63 @@ def test_a_database_is_lent_after_a_founder_was_destroyed_with_its_generation() 
     told("abcde", story)
 
 
+async def bereave_beside_a_removed_member(stage: Stage, hinder: Callable[[Machine], None]) -> tuple[Machine, Machine]:
+    """The only voter that is left has no database, and no snapshot is sound; a member that was removed has one."""
+    await stage.for_seconds(100)
+    longest, (removed, *others) = leader(stage), followers(stage)
+    files = longest.volume.files
+    assert files is not None
+    files.begins = serving(stage).committed.index
+    removed.presence, stage.provider.desired = Presence.LEAVING, 3
+    await stage.until(lambda _: removed.released, WELL, "removed")
+    await stage.for_seconds(60)
+    hinder(removed)
+    for key in list(stage.snapshots):
+        stage.rot(key)
+    longest.lose_power()
+    destroy(stage, (machine.name for machine in others))
+    files.unstartable = files.rotten = files.baseless = True
+    longest.power_on()
+    return longest, removed
+
+
 def test_a_removed_member_that_has_not_frozen_yet_is_asked_for_its_database() -> None:
     """Nobody awaits its pledge, as its data cannot be started."""
 
     async def story(stage: Stage) -> None:
-        await stage.for_seconds(100)
-        longest, (removed, *others) = leader(stage), followers(stage)
-        files = longest.volume.files
-        assert files is not None
-        files.begins = serving(stage).committed.index
-        removed.presence, stage.provider.desired = Presence.LEAVING, 3
-        await stage.until(lambda _: removed.released, WELL, "removed")
-        await stage.for_seconds(60)
-        removed.set_paused(paused=True)
-        for key in list(stage.snapshots):
-            stage.rot(key)
-
-        longest.lose_power()
-        destroy(stage, (machine.name for machine in others))
-        files.unstartable = files.rotten = files.baseless = True
-        longest.power_on()
+        longest, removed = await bereave_beside_a_removed_member(stage, lambda each: each.set_paused(paused=True))
 
         await stage.for_seconds(LONG)
         assert f"awaiting that of {removed.name} (it is paused)" in said(longest)
         removed.set_paused(paused=False)
+
         await stage.until(founded(2), WELL, "founded")
+
+    told("abcd", story)
+
+
+def test_a_log_that_was_given_up_is_tried_again_when_somebody_comes_who_has_a_database() -> None:
+    async def story(stage: Stage) -> None:
+        longest, removed = await bereave_beside_a_removed_member(stage, lambda each: each.lose_power())
+        await stage.until(lambda _: "nothing is left" in said(longest), WELL, "given up")
+
+        removed.power_on()
+
+        await stage.until(founded(2), WELL, "founded")
+
+    told("abcd", story)
+
+
+def test_a_lender_whose_pledge_the_store_has_forgotten_is_awaited_with_a_way_out() -> None:
+    def pledge(machine: Machine) -> None:
+        machine.lose_power()
+        assert machine.volume.stamp is not None
+        machine.volume.stamp = replace(machine.volume.stamp, pledge=Pledge(3, ()))
+        machine.power_on()
+
+    async def story(stage: Stage) -> None:
+        longest, _ = await bereave_beside_a_removed_member(stage, pledge)
+
+        await stage.until(lambda _: "has not frozen its data); see to that" in said(longest), WELL, "said")
 
     told("abcd", story)

@@ -261,3 +261,22 @@ def test_founders_whose_etcd_never_started_make_way_for_those_with_better_flags(
         await stage.until(lambda _: all(machine.released for machine in founders), WELL, "released")
 
     played(stage, story)
+
+
+def test_what_was_set_aside_holds_no_instance_while_a_cluster_serves() -> None:
+    async def story(stage: Stage) -> None:
+        survivor, lost = leader(stage), followers(stage)
+        for machine in lost:
+            wipe(machine)
+        await stage.until(founded(2), WELL, "recovered")
+        await stage.until(healthy("abc"), WELL, "well")
+        assert survivor.volume.asides
+        survivor.lose_power()
+        survivor.volume.files = None
+
+        scale_in(stage, survivor)
+        survivor.power_on()
+
+        await stage.until(lambda _: survivor.released, WELL, "released")
+
+    told("abc", story)
