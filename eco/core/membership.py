@@ -222,7 +222,7 @@ def _in_vain(view: View, memory: Memory, policy: Policy, learner: Member) -> str
 
 
 def alarms(view: View, memory: Memory, policy: Policy) -> list[str]:
-    """What a person should know of members that the lists disagree on, and of learners that nobody vouches for."""
+    """What a person should know of members that the lists disagree on, and of those that cannot join."""
     told = []
     for member in (*view.voters, *view.learners) if view.serving else ():
         name = view.name_of(member)
@@ -230,6 +230,11 @@ def alarms(view: View, memory: Memory, policy: Policy) -> list[str]:
             told.append(f"{name} is on the list of {listed(others)} and not on mine: the lists have to be the same")
         elif member in view.learners and memory.silence(member.id, view.o.now) >= policy.learner_patience:
             told.append(f"{name} cannot become a voter while its agent is silent, and nobody else can join")
+    if view.downgrade and view.group is not None and len(view.voters) < view.group.desired:
+        way_out = (
+            "install that one on the nodes that are to join, or run etcdctl downgrade cancel, and restart eco there"
+        )
+        told.append(f"etcd was told to go back to {view.downgrade}, and lets no newer one join: {way_out}")
     return told
 
 

@@ -33,7 +33,7 @@ def suffered(view: View, memory: Memory) -> Loss | None:
     now, lack = mine.mine, memory.lack
     began_short = lack.index if lack.most and lack.generation == charter.number else 0
     reached = max(_reached(view, charter.number), began_short)
-    later = [index for term, index in _ends(view, charter.number) if term > now.term]
+    later = [index for term, index in _ends(view, charter.number) if (term, index) > (now.term, now.raft_index)]
     reached = max([reached, *later])
     if reached <= now.raft_index and not (began_short or later):  # it may have written more since
         return None
@@ -64,7 +64,7 @@ def _passed(view: View, generation: int) -> list[tuple[int, int]]:
 
 def _ends(view: View, generation: int) -> list[tuple[int, int]]:
     """Term and index at which the best snapshot of this generation and its logs that were set aside end. In one
-    history none is of a later term than the leader; a recovery would take it for the best."""
+    history none goes further than the leader; a recovery would take it for the best."""
     asides = [*(view.disk.aside if view.disk else ()), *(s for report in view.reports.values() for s in report.aside)]
     ends = [(s.last_term, s.last_index) for s in asides if s.generation == generation and not s.damage]
     return ends + _passed(view, generation)

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING
 from eco.core import reseeding as recovery
 from eco.core import setback
 from eco.core.apart import BARE
-from eco.core.claims import UNLISTED, copied, leaderless, other_data
+from eco.core.claims import UNLISTED, copied, forced, leaderless, other_data
 from eco.core.decision import CHARTER, Memory
 from eco.core.forgetting import outvoted
 from eco.core.model import Data, Exit, Holding, Medium, Presence, Running, Stopped, Verdict
@@ -202,7 +202,8 @@ def dormant(view: View, memory: Memory, policy: Policy) -> str:
 def unstartable(view: View, memory: Memory, policy: Policy) -> str:
     """What good data waits for before etcd is started on it; "" for nothing."""
     told = _recalled(view, memory) or _outdated(view, memory) or _one_of_several(view, memory, policy)
-    return view.leap or told or setback.doubt(view) or outvoted(view, memory, policy) or copied(view, memory, policy)
+    rivalled = copied(view, memory, policy) or forced(view, memory, policy)
+    return view.leap or told or setback.doubt(view) or outvoted(view, memory, policy) or rivalled
 
 
 def _one_of_several(view: View, memory: Memory, policy: Policy) -> str:

@@ -70,6 +70,7 @@ QUOTA = "quota-backend-bytes"
 DEFAULT_QUOTA = 2 << 30
 """Bytes (etcd's server/storage/quota.go)."""
 
+SOLITARY = "my data knows no other voter, as after --force-new-cluster"
 _WITH_DATA = frozenset({Holding.HOLDING, Holding.RUNNING})
 _STOPPED = frozenset({Holding.HOLDING, Holding.DAMAGED})
 
@@ -783,16 +784,25 @@ class View:
         remembered = disk.stamp.pledge is not None and disk.stamp.member_id in {*disk.stamp.pledge.lost}
         return disk.data is Data.DAMAGED or refused or remembered or self.outgrown != ""
 
+    @property
+    def solitary(self) -> bool:
+        """Whether my data takes itself for the only voter."""
+        return self.disk is not None and set(self.disk.peer_urls) == {self.my_id}
+
     @cached_property
     def outgrown(self) -> str:
-        """Why my data, which was set back, cannot be started: etcd goes by the voters in its own log. It is itself none
-        of today's; or they are so few that they lead without a majority of today's, or so many are gone that nobody is
-        elected."""
+        """Why my data, which was set back or forced, cannot be started: etcd goes by the voters in its own log. It is
+        itself none of today's; or they are so few that they lead without a majority of today's, or so many are gone
+        that nobody is elected."""
         disk = self.disk
         if disk is None or not disk.peer_urls or isinstance(self.o.process, Running) or self.my_charter != self.charter:
             return ""
         if self.replaced(self.my_id) and not self.quorum_seen:
             return "my data is of a member that was replaced since: it would still take itself for a voter"
+        if self.solitary and self.theirs and self.theirs.readable and self.my_id in {m.id for m in self.voters}:
+            return (
+                f"{SOLITARY}, and the cluster serves without it: its etcd would tell the others that they are removed"
+            )
         older = self.my_charter is not None and self.generation < self.my_charter.number
         back = self.reverted | {self.my_id} if older else self.reverted
         if self.my_id not in back or not self.voter_sets:

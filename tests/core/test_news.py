@@ -8,6 +8,7 @@ import pytest
 from msgspec.structs import replace
 
 from eco.core.decision import Memory
+from eco.core.membership import alarms
 from eco.core.memory import remember
 from eco.core.model import (
     Cluster,
@@ -141,3 +142,14 @@ def test_a_record_names_every_volume_that_a_voter_has_had() -> None:
     view = View(replace(o, group=Known(Group(instances, 5)), registry=Known(registry)))
     recorded = {voter.name: voter.attached for voter in view.records(o.mine.value.members)}
     assert (recorded["a"], recorded["b"]) == (("data", "new", "root"), ("data", "root"))
+
+
+@pytest.mark.parametrize(("desired", "told"), [(5, False), (6, True)])
+def test_a_downgrade_that_keeps_newcomers_out_is_an_alarm(desired: int, *, told: bool) -> None:
+    o = led()
+    assert isinstance(o.mine, Known)
+    assert isinstance(o.group, Known)
+    seen = replace(o.mine.value, mine=replace(o.mine.value.mine, downgrade="3.5.0"))
+    o = replace(o, mine=Known(seen), group=Known(replace(o.group.value, desired=desired)))
+
+    assert any("etcdctl downgrade cancel" in alarm for alarm in alarms(View(o), Memory(), POLICY)) == told

@@ -166,6 +166,39 @@ def test_images_of_before_two_were_replaced_do_not_elect_each_other(new_fleet: C
     assert len(fleet["a"].etcd.everything("k/")) == 201
 
 
+def force(node: Node, writes: int) -> None:
+    """`etcd --force-new-cluster` on its data, by hand and where no member calls, for so many writes."""
+    aloof = f"--listen-peer-urls=http://{node.address}:12380"
+    argv = [str(etcd_binary()), *flags(node.name, node.address, node.data), aloof, "--force-new-cluster"]
+    forced = subprocess.Popen(argv, stderr=subprocess.DEVNULL)
+    try:
+        node.serves(BEGINS)
+        for number in range(writes):
+            node.etcd.put(f"k/{number}", "1")
+    finally:
+        forced.terminate()
+        forced.wait()
+
+
+def test_data_that_was_forced_beside_a_majority_that_serves_does_not_end_it(new_fleet: Callable[..., Fleet]) -> None:
+    """Its etcd would tell the others that they were removed, and they would believe it."""
+    fleet = new_fleet(extra=QUICK | {"unhealthy-member-ttl": "180s"})
+    a, b, _ = fleet.nodes.values()
+    fleet.start()
+    fleet.healthy(BEGINS)
+    lead(fleet, b)
+    power_off([a])
+    for number in range(50):
+        b.etcd.put(f"theirs/{number}", "1")
+    force(a, 0)
+
+    revive([a])
+
+    eventually(lambda: list((a.data / "eco" / "old").glob("*")), BEGINS, "it is set aside", explain=fleet.picture)
+    fleet.healthy(WELL)
+    assert len(a.etcd.everything("theirs/")) == 50
+
+
 @pytest.mark.long
 @pytest.mark.parametrize("left", ["a snapshot", "a log"])
 def test_a_cluster_that_was_forced_on_a_member_of_an_old_term_is_not_outranked_by_what_it_left_behind(
@@ -183,16 +216,7 @@ def test_a_cluster_that_was_forced_on_a_member_of_an_old_term_is_not_outranked_b
         c.ask("snapshot")
     power_off([b, c])
     destroy([b, c] if left == "a snapshot" else [c])
-    forced = subprocess.Popen(
-        [etcd_binary(), *flags("a", a.address, a.data), "--force-new-cluster"], stderr=subprocess.DEVNULL
-    )
-    try:
-        a.serves(BEGINS)
-        for number in range(100):
-            a.etcd.put(f"k/{number}", "1")
-    finally:
-        forced.terminate()
-        forced.wait()
+    force(a, 100)
 
     revive([a, b, c])
     fleet.healthy(WELL)

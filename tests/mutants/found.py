@@ -666,7 +666,7 @@ FOUND = (
     mutant(
         "found: a snapshot of a later term tells of no setback",
         "eco/core/setback.py",
-        "if term > now.term]",
+        "if (term, index) > (now.term, now.raft_index)]",
         "if False]",
         "tests/sim/test_set_back.py::test_a_snapshot_of_a_later_term_tells_of_a_setback_that_writes_have_covered_up",
     ),
@@ -1323,5 +1323,26 @@ FOUND = (
         "(disk.aside and not view.quorum_seen)",
         "disk.aside",
         "tests/sim/test_surplus_nodes.py::test_what_was_set_aside_holds_no_instance_while_a_cluster_serves",
+    ),
+    mutant(
+        "found: forced data is started beside a majority that serves",
+        "eco/core/view.py",
+        "if self.solitary and self.theirs and",
+        "if False and self.theirs and",
+        "tests/core/test_forced_data.py::test_it_is_never_started_beside_a_majority_that_serves",
+    ),
+    mutant(
+        "found: forced data is started before anybody was heard",
+        "eco/core/situation.py",
+        " or forced(view, memory, policy)",
+        "",
+        "tests/core/test_forced_data.py::test_a_majority_that_may_serve_is_given_the_time_to_show_that",
+    ),
+    mutant(
+        "found: a longer log of the same term tells of no setback",
+        "eco/core/setback.py",
+        "if (term, index) > (now.term, now.raft_index)]",
+        "if term > now.term]",
+        "tests/core/test_forced_data.py::test_a_longer_log_of_the_leaders_own_term_that_was_set_aside_tells_of_a_setback",
     ),
 )
