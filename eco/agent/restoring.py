@@ -131,7 +131,7 @@ class EtcdTools(Struct, frozen=True):
         db, _ = await in_thread("reading the database", fullest, member / "snap")
         with explained(db):
             told = await in_thread("checking", bolt.check, db)
-            if not (whose and told.consistent_index) or bolt.is_foreign(db, told, whose):
+            if not (whose and told.consistent_index) or bolt.is_foreign(told, whose):
                 raise Corrupt(f"{db} is empty, or not known to be this member's")
         return db
 

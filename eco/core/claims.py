@@ -28,7 +28,7 @@ from eco.core.survivors import (
     unusable,
     watch_for_originals,
 )
-from eco.core.view import LOST, SOLITARY, Evidence, View
+from eco.core.view import Evidence, View
 
 if TYPE_CHECKING:
     from eco.core.decision import Memory
@@ -232,19 +232,6 @@ def copied(view: View, memory: Memory, policy: Policy) -> str:
     if not patience:
         return ""
     return ORIGINAL if _sign_of_life(view, memory, policy) else _watching(view, memory, patience, COPIES)
-
-
-def forced(view: View, memory: Memory, policy: Policy) -> str:
-    """Data that was forced to be a cluster of one would end the others: so those who may be a quorum are given the time
-    to serve, or to beat. After that it is a person's word (decision 53)."""
-    for voters in view.voter_sets if view.solitary else ():
-        others = [v.name for v in voters if v.member_id != view.my_id and view.evidence(v) not in LOST]
-        if len(others) >= majority(len(voters)):
-            left = policy.beat_watch - leaderless(view, memory)
-            wait = f"awaiting {listed(others)}, which may serve, for {left:.0f} s more" if left > 0 else ""
-            wait = wait or _sign_of_life(view, memory, policy)
-            return wait and f"{SOLITARY}; {wait}"
-    return ""
 
 
 def _watching(view: View, memory: Memory, patience: float, doubt: str) -> str:

@@ -506,6 +506,10 @@ class Disk(Struct, frozen=True):
     """The last raft index that this member is known to have heard was committed."""
     blank: bool = False
     """`member/` is there, and etcd has made no log in it."""
+    removed: tuple[Id, ...] = ()
+    """The members that the database has removed: its etcd would tell them so, and they would end."""
+    revision: int = 0
+    """Of the database."""
 
     @property
     def stillborn(self) -> bool:

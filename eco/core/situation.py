@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING
 from eco.core import reseeding as recovery
 from eco.core import setback
 from eco.core.apart import BARE
-from eco.core.claims import UNLISTED, copied, forced, leaderless, other_data
+from eco.core.claims import UNLISTED, copied, leaderless, other_data
 from eco.core.decision import CHARTER, Memory
 from eco.core.forgetting import outvoted
 from eco.core.model import Data, Exit, Holding, Medium, Presence, Running, Stopped, Verdict
@@ -19,6 +19,7 @@ from eco.core.seeding import listed, may_have_served, obstacle_to_birth
 from eco.core.setback import unborn
 from eco.core.sight import Unknown
 from eco.core.survivors import archive_of, astray, nothing_left, strangers
+from eco.core.view import FORCED
 
 if TYPE_CHECKING:
     from eco.core.model import Voter
@@ -91,7 +92,21 @@ def alien(view: View, memory: Memory, _policy: Policy) -> str:
     if stamp.cluster_id and disk.cluster_id and stamp.cluster_id != disk.cluster_id and not swapping:
         return f"the data is of cluster id {disk.cluster_id}, its stamp says {stamp.cluster_id}"
     rival = memory.cautions.rival
-    return disowned(view) or (rival and f"as store and provider last said ({FORGET}), {rival}")
+    return disowned(view) or (rival and f"as store and provider last said ({FORGET}), {rival}") or _handmade(view)
+
+
+def _handmade(view: View) -> str:
+    """Another history under the ids of this one, which no comparison of logs can choose between (decision 53)."""
+    disk = view.disk
+    if disk is None or isinstance(view.o.process, Running):
+        return ""
+    restored = disk.last_term == 1 and disk.revision > 1 and len(disk.peer_urls) > 1  # the first leader has term 2
+    if restored and (disk.stamp.etcd or view.my_id in view.reverted):
+        return "a snapshot was restored by hand in the place of my data: the others' logs would be applied to it again"
+    holders = sorted(r.name for r in view.reports.values() if r.member_id in view.ousted and r.holding.is_something)
+    if not holders or view.quorum_seen:
+        return ""
+    return f"{FORCED}, and {listed(holders)} may hold writes that it lacks: to give those up, move that data away there"
 
 
 def disowned(view: View) -> str:
@@ -202,8 +217,7 @@ def dormant(view: View, memory: Memory, policy: Policy) -> str:
 def unstartable(view: View, memory: Memory, policy: Policy) -> str:
     """What good data waits for before etcd is started on it; "" for nothing."""
     told = _recalled(view, memory) or _outdated(view, memory) or _one_of_several(view, memory, policy)
-    rivalled = copied(view, memory, policy) or forced(view, memory, policy)
-    return view.leap or told or setback.doubt(view) or outvoted(view, memory, policy) or rivalled
+    return view.leap or told or setback.doubt(view) or outvoted(view, memory, policy) or copied(view, memory, policy)
 
 
 def _one_of_several(view: View, memory: Memory, policy: Policy) -> str:

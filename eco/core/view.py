@@ -70,7 +70,7 @@ QUOTA = "quota-backend-bytes"
 DEFAULT_QUOTA = 2 << 30
 """Bytes (etcd's server/storage/quota.go)."""
 
-SOLITARY = "my data knows no other voter, as after --force-new-cluster"
+FORCED = "my data has removed most voters, as --force-new-cluster does"
 _WITH_DATA = frozenset({Holding.HOLDING, Holding.RUNNING})
 _STOPPED = frozenset({Holding.HOLDING, Holding.DAMAGED})
 
@@ -784,10 +784,24 @@ class View:
         remembered = disk.stamp.pledge is not None and disk.stamp.member_id in {*disk.stamp.pledge.lost}
         return disk.data is Data.DAMAGED or refused or remembered or self.outgrown != ""
 
+    @cached_property
+    def ousted(self) -> frozenset[Id]:
+        """The members that my data has removed, where they are most of every voter set that may be in force: no agent
+        does that. Without any record, where it is left alone by that."""
+        removed = frozenset(self.disk.removed if self.disk is not None else ()) - {self.my_id}
+        sets = [{voter.member_id for voter in voters} for voters in self.voter_sets]
+        if not sets:
+            return removed if self.disk and len(removed) > len(self.disk.peer_urls) == 1 else frozenset()
+        most = all(len(removed & ids) >= majority(len(ids)) for ids in sets)
+        return removed.intersection(*sets) if most else frozenset()
+
     @property
-    def solitary(self) -> bool:
-        """Whether my data takes itself for the only voter."""
-        return self.disk is not None and set(self.disk.peer_urls) == {self.my_id}
+    def _would_oust(self) -> bool:
+        """Whether one of them may live. A person's word is for a recovery, which fences who comes back after all."""
+        if self.quorum_seen:
+            return any(member.id in self.ousted for member in self.voters)
+        told = {self.evidence(voter) for member, voter in self.recorded.items() if member in self.ousted}
+        return not told <= {Evidence.WIPED, Evidence.GONE}
 
     @cached_property
     def outgrown(self) -> str:
@@ -799,10 +813,8 @@ class View:
             return ""
         if self.replaced(self.my_id) and not self.quorum_seen:
             return "my data is of a member that was replaced since: it would still take itself for a voter"
-        if self.solitary and self.theirs and self.theirs.readable and self.my_id in {m.id for m in self.voters}:
-            return (
-                f"{SOLITARY}, and the cluster serves without it: its etcd would tell the others that they are removed"
-            )
+        if self._would_oust:
+            return f"{FORCED}, and their data is not known to be lost: its etcd would end theirs"
         older = self.my_charter is not None and self.generation < self.my_charter.number
         back = self.reverted | {self.my_id} if older else self.reverted
         if self.my_id not in back or not self.voter_sets:

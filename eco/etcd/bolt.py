@@ -13,7 +13,7 @@ from functools import partial
 from typing import TYPE_CHECKING
 
 from eco.errors import Corrupt
-from eco.etcd.facts import KEY, REMOVED, Database, database, revision
+from eco.etcd.facts import KEY, Database, database, revision
 from eco.etcd.pages import LARGEST_PAGE, Meta, Pages, newest, printed
 from eco.etcd.passing import Passing
 
@@ -53,17 +53,13 @@ def check(path: Path) -> Database:
     return told
 
 
-def is_foreign(path: Path, told: Database, member: Id) -> bool:
-    """Whether a database, which has `told` of other members, has never heard of this one. Raises as `read`.
+def is_foreign(told: Database, member: Id) -> bool:
+    """Whether a database, which has `told` of other members, has never heard of this one.
 
     Not said of one of etcd 3.4, which tells no term: its restore leaves the members of before in it.
     """
-    if not (member and told.term and told.members) or member in {each.id for each in told.members}:
-        return False
-    with opened(path) as made:
-        pages = made()
-        bucket = pages.buckets().get(REMOVED)
-        return bucket is None or member.encode() not in dict(pages.items(REMOVED, bucket))
+    known = {*told.removed, *(each.id for each in told.members)}
+    return bool(member and told.term and told.members) and member not in known
 
 
 def _read(pages: Pages) -> Database:

@@ -171,6 +171,8 @@ class EtcdDirectory:
             aside=self._set_asides(stamp),
             restored=self._restored(stamp),
             committed=found.committed,
+            removed=found.removed,
+            revision=found.revision,
             blank=data is Data.ABSENT and not running and self._holdings.is_blank(),
         )
 

@@ -65,6 +65,8 @@ class Database(msgspec.Struct, frozen=True):
     voters: tuple[Id, ...] = ()
     alarms: tuple[tuple[Id, str], ...] = ()
     cluster_version: str = ""
+    removed: tuple[Id, ...] = ()
+    """The members that it has removed, and would tell so."""
 
 
 def database(pages: Pages, newest: Callable[[bytes], int]) -> Database:
@@ -88,6 +90,7 @@ def database(pages: Pages, newest: Callable[[bytes], int]) -> Database:
         voters=_voters(meta[CONFIGURATION]) if CONFIGURATION in meta else (),
         alarms=tuple(sorted(_alarm(key) for key, _ in items(ALARM))),
         cluster_version=version.decode() if _VERSION.fullmatch(version) else "",
+        removed=tuple(key.decode(errors="replace") for key, _ in items(REMOVED)),
     )
 
 

@@ -45,6 +45,8 @@ class Findings(Struct, frozen=True):
     log: wal.Log = field(default_factory=wal.Log)
     peer_urls: Mapping[Id, tuple[str, ...]] = field(default_factory=dict)
     committed: int = 0
+    removed: tuple[Id, ...] = ()
+    revision: int = 0
 
 
 class Holdings:
@@ -138,7 +140,7 @@ class Holdings:
         try:
             there = exists(self._database) and self._database.stat().st_size > 0
             read = bolt.read(self._database) if there else bolt.Database(revision=1)
-            useless = not read.consistent_index or bolt.is_foreign(self._database, read, log.member_id)
+            useless = not read.consistent_index or bolt.is_foreign(read, log.member_id)
         except (OSError, Corrupt) as fault:
             _logger.debug("%s is not read: %s", self._database, fault)
             return Findings(state, log)
@@ -151,7 +153,7 @@ class Holdings:
         # A restore leaves raft's configuration as it was: it names none of the members then.
         voters = [m for m in read.members if m.id in read.voters] or [m for m in read.members if not m.is_learner]
         peer_urls = {m.id: m.peer_urls for m in voters if m.peer_urls}
-        return Findings(state, log, peer_urls, max(log.commit, read.consistent_index))
+        return Findings(state, log, peer_urls, max(log.commit, read.consistent_index), read.removed, read.revision)
 
     def _with_sent(self, found: Findings) -> Findings:
         """A recovery can use a database that a leader has sent, although the log does not tell of it yet."""

@@ -168,6 +168,7 @@ class Directory:
             aside=self._set_asides(volume, stamp),
             restored=self._restored(volume, stamp),
             committed=committed,
+            removed=files.removed if files is not None else (),
             blank=volume.blank and not running,
         )
 

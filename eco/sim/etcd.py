@@ -129,6 +129,8 @@ class Files:
     """Its etcd hears the leader, and is given no entries: it is being sent a database, say."""
     voters: Mapping[Id, tuple[str, ...]] = field(default_factory=dict)
     """The voters' peer URLs, as last applied."""
+    removed: tuple[Id, ...] = ()
+    """The members that were removed, as last applied."""
     arrives: float | None = None
     """When the leader's snapshot is here."""
     grown: int = 0
@@ -192,6 +194,7 @@ class Cluster:
     led_since: float = 0.0
     history: int = 0
     """Bytes of old revisions."""
+    removed: tuple[Id, ...] = ()
     full: set[Id] = field(default_factory=set)
     """Who has raised NOSPACE: nothing is written until all of that is taken back."""
 
@@ -380,7 +383,7 @@ class Cluster:
 
     def _apply(self, files: Files, *, at_once: bool) -> None:
         if at_once and files.log is not None and files.log.holds(self.committed):
-            files.applied = self.committed
+            files.applied, files.removed = self.committed, self.removed
             files.grown = max(files.grown, self.history)
             if KEYS + files.grown >= DEFAULT_QUOTA and not self.full:
                 self.full.add(files.member)
@@ -427,6 +430,7 @@ class Cluster:
                 raise Refused("etcdserver: re-configuration failed due to not enough started members")
         self._agree()
         del self.members[member]
+        self.removed += (member,)
         if self.leader == member:
             self.leader = ""
 

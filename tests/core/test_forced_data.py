@@ -9,7 +9,7 @@ from msgspec.structs import replace
 
 from eco.core.decision import Memory
 from eco.core.model import DataSet, Holding
-from eco.core.sight import Known
+from eco.core.sight import Known, Unknown
 from eco.core.steps import Adopt, Hold, Start
 from eco.core.tick import tick
 from tests.core.scenes import POLICY, mine, says, scene, url
@@ -19,7 +19,7 @@ from tests.core.test_traces import settled
 if TYPE_CHECKING:
     from eco.core.model import Observation
 
-FORCED = replace(mine(), peer_urls={"ma": (url("a"),)})
+FORCED = replace(mine(), peer_urls={"ma": (url("a"),)}, removed=("mb", "mc"))
 
 
 def beside_a_majority() -> Observation:
@@ -36,14 +36,33 @@ def test_it_is_never_started_beside_a_majority_that_serves() -> None:
     assert not isinstance(decision.step, Start)
 
 
-def test_a_majority_that_may_serve_is_given_the_time_to_show_that() -> None:
-    o = scene(FORCED, {"b": None, "c": None})
+def test_silent_voters_are_awaited_for_any_time() -> None:
+    step = settled(scene(FORCED, {"b": None, "c": None})).step
 
-    first = tick(Memory(), o, POLICY).step
+    assert isinstance(step, Hold)
+    assert "--force-new-cluster" in step.because
 
-    assert isinstance(first, Hold)
-    assert "--force-new-cluster" in first.because
-    assert isinstance(settled(o, POLICY.beat_watch).step, Start)
+
+@pytest.mark.parametrize("holding", [Holding.RUNNING, Holding.HOLDING, Holding.DAMAGED])
+@pytest.mark.parametrize("records", [True, False])
+def test_beside_a_voter_that_holds_data_a_person_chooses(holding: Holding, *, records: bool) -> None:
+    o = scene(FORCED, {"c": says("c", holding)}, gone=("b",))
+
+    decision = settled(o if records else replace(o, registry=Unknown("no route")))
+
+    assert decision.situation.value == "ALIEN"
+    assert "c may hold writes that it lacks" in decision.because
+
+
+@pytest.mark.parametrize(("served", "refused"), [("3.6.14", True), ("", False)])
+def test_a_snapshot_that_was_restored_under_the_same_ids_is_refused_where_that_member_has_served(
+    served: str, *, refused: bool
+) -> None:
+    disk = mine((1, 3))
+    voters = {f"m{name}": (url(name),) for name in "abc"}
+    disk = replace(disk, revision=200, peer_urls=voters, stamp=replace(disk.stamp, etcd=served))
+
+    assert ("restored by hand" in settled(scene(disk, {"b": None, "c": None})).because) == refused
 
 
 def test_nobody_is_awaited_who_is_gone() -> None:

@@ -200,9 +200,8 @@ def test_data_that_was_forced_beside_a_majority_that_serves_does_not_end_it(new_
 
 
 @pytest.mark.long
-@pytest.mark.parametrize("left", ["a snapshot", "a log"])
 def test_a_cluster_that_was_forced_on_a_member_of_an_old_term_is_not_outranked_by_what_it_left_behind(
-    new_fleet: Callable[..., Fleet], left: str
+    new_fleet: Callable[..., Fleet],
 ) -> None:
     fleet = new_fleet(extra=QUICK | {"unhealthy-member-ttl": "180s"})
     a, b, c = fleet.nodes.values()
@@ -212,10 +211,9 @@ def test_a_cluster_that_was_forced_on_a_member_of_an_old_term_is_not_outranked_b
     power_off([a])
     for node in (b, c) * 5:
         lead(fleet, node)
-    if left == "a snapshot":
-        c.ask("snapshot")
+    c.ask("snapshot")
     power_off([b, c])
-    destroy([b, c] if left == "a snapshot" else [c])
+    destroy([b, c])
     force(a, 100)
 
     revive([a, b, c])
@@ -223,6 +221,26 @@ def test_a_cluster_that_was_forced_on_a_member_of_an_old_term_is_not_outranked_b
     eventually(lambda: len(fleet.founded()) == 2, BEGINS, "it is registered anew", explain=fleet.picture)
     destroy([b, c])
     revive([b, c])
+
+    fleet.healthy(WELL)
+    assert len(a.etcd.everything("k/")) == 100
+
+
+@pytest.mark.long
+def test_a_person_chooses_between_forced_data_and_a_voters_log(new_fleet: Callable[..., Fleet]) -> None:
+    fleet = new_fleet(extra=QUICK | {"unhealthy-member-ttl": "180s"})
+    a, b, c = fleet.nodes.values()
+    fleet.start()
+    fleet.healthy(BEGINS)
+    power_off([a, b, c])
+    destroy([c])
+    force(a, 100)
+
+    revive([a, b, c])
+    assert "b may hold writes that it lacks" in a.shows("ALIEN", BEGINS)
+    assert a.etcd_pid() is None
+    destroy([b])
+    revive([b])
 
     fleet.healthy(WELL)
     assert len(a.etcd.everything("k/")) == 100

@@ -645,8 +645,8 @@ FOUND = (
     mutant(
         "found: the database of the generation before passes",
         "eco/etcd/bolt.py",
-        "return bucket is None or member.encode() not in dict(pages.items(REMOVED, bucket))",
-        "return False",
+        "and member not in known",
+        "and False",
         "tests/etcd/test_extract.py::test_what_a_member_was_restored_with_is_not_left_out_when_its_database_is_lost",
     ),
     mutant(
@@ -1327,16 +1327,16 @@ FOUND = (
     mutant(
         "found: forced data is started beside a majority that serves",
         "eco/core/view.py",
-        "if self.solitary and self.theirs and",
-        "if False and self.theirs and",
+        "if self._would_oust:",
+        "if False:",
         "tests/core/test_forced_data.py::test_it_is_never_started_beside_a_majority_that_serves",
     ),
     mutant(
-        "found: forced data is started before anybody was heard",
+        "found: logs are compared with one that was forced",
         "eco/core/situation.py",
-        " or forced(view, memory, policy)",
-        "",
-        "tests/core/test_forced_data.py::test_a_majority_that_may_serve_is_given_the_time_to_show_that",
+        "if not holders or view.quorum_seen:",
+        "if True:",
+        "tests/core/test_forced_data.py::test_beside_a_voter_that_holds_data_a_person_chooses",
     ),
     mutant(
         "found: a longer log of the same term tells of no setback",
@@ -1344,5 +1344,12 @@ FOUND = (
         "if (term, index) > (now.term, now.raft_index)]",
         "if term > now.term]",
         "tests/core/test_forced_data.py::test_a_longer_log_of_the_leaders_own_term_that_was_set_aside_tells_of_a_setback",
+    ),
+    mutant(
+        "found: what was restored by hand under the same ids is started",
+        "eco/core/situation.py",
+        "if restored and (disk",
+        "if False and (disk",
+        "tests/core/test_forced_data.py::test_a_snapshot_that_was_restored_under_the_same_ids_is_refused_where_that_member_has_served",
     ),
 )
