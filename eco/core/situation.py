@@ -100,13 +100,15 @@ def _handmade(view: View) -> str:
     disk = view.disk
     if disk is None or isinstance(view.o.process, Running):
         return ""
-    restored = disk.last_term == 1 and disk.revision > 1 and len(disk.peer_urls) > 1  # the first leader has term 2
-    if restored and (disk.stamp.etcd or view.my_id in view.reverted):
+    several = len(disk.peer_urls) > 1 and disk.member_id in disk.peer_urls
+    restored = several and disk.last_term == 1 and disk.revision > 1  # the first leader has term 2
+    if restored and disk.data is Data.PRESENT and (disk.stamp.etcd or view.my_id in view.reverted):
         return "a snapshot was restored by hand in the place of my data: the others' logs would be applied to it again"
     holders = sorted(r.name for r in view.reports.values() if r.member_id in view.ousted and r.holding.is_something)
     if not holders or view.quorum_seen:
         return ""
-    return f"{FORCED}, and {listed(holders)} may hold writes that it lacks: to give those up, move that data away there"
+    choice = "choose the data to go on with, and move the other directory away"
+    return f"{FORCED}; {listed(holders)} may hold writes that it lacks: {choice}"
 
 
 def disowned(view: View) -> str:

@@ -70,7 +70,7 @@ QUOTA = "quota-backend-bytes"
 DEFAULT_QUOTA = 2 << 30
 """Bytes (etcd's server/storage/quota.go)."""
 
-FORCED = "my data has removed most voters, as --force-new-cluster does"
+FORCED = "my data has removed most voters, and no record tells of that (--force-new-cluster? an old store?)"
 _WITH_DATA = frozenset({Holding.HOLDING, Holding.RUNNING})
 _STOPPED = frozenset({Holding.HOLDING, Holding.DAMAGED})
 
@@ -792,7 +792,7 @@ class View:
         sets = [{voter.member_id for voter in voters} for voters in self.voter_sets]
         if not sets:
             return removed if self.disk and len(removed) > len(self.disk.peer_urls) == 1 else frozenset()
-        most = all(len(removed & ids) >= majority(len(ids)) for ids in sets)
+        most = self.my_id in self.recorded and all(len(removed & ids) >= majority(len(ids)) for ids in sets)
         return removed.intersection(*sets) if most else frozenset()
 
     @property
@@ -800,7 +800,7 @@ class View:
         """Whether one of them may live. A person's word is for a recovery, which fences who comes back after all."""
         if self.quorum_seen:
             return any(member.id in self.ousted for member in self.voters)
-        told = {self.evidence(voter) for member, voter in self.recorded.items() if member in self.ousted}
+        told = {self.evidence(v) for i, v in self.recorded.items() if i in self.ousted and v.name != self.o.me}
         return not told <= {Evidence.WIPED, Evidence.GONE}
 
     @cached_property
@@ -814,7 +814,7 @@ class View:
         if self.replaced(self.my_id) and not self.quorum_seen:
             return "my data is of a member that was replaced since: it would still take itself for a voter"
         if self._would_oust:
-            return f"{FORCED}, and their data is not known to be lost: its etcd would end theirs"
+            return f"{FORCED}; their data is not known to be lost: its etcd would end theirs"
         older = self.my_charter is not None and self.generation < self.my_charter.number
         back = self.reverted | {self.my_id} if older else self.reverted
         if self.my_id not in back or not self.voter_sets:

@@ -52,6 +52,20 @@ def test_beside_a_voter_that_holds_data_a_person_chooses(holding: Holding, *, re
 
     assert decision.situation.value == "ALIEN"
     assert "c may hold writes that it lacks" in decision.because
+    assert "begins anew" not in decision.because, "mine may be the good one"
+
+
+def test_another_members_forced_data_is_told_as_that_members() -> None:
+    disk = replace(FORCED, member_id="mb", peer_urls={"mb": (url("b"),)}, removed=("ma", "mc"))
+    disk = replace(disk, stamp=replace(disk.stamp, member_id="mb"))
+
+    assert isinstance(settled(scene(disk, {"b": None, "c": None})).step, Hold)
+
+
+def test_records_that_do_not_know_my_member_yet_say_nothing_against_its_data() -> None:
+    disk = replace(mine(), member_id="new", removed=("ma", "mb"), stamp=replace(mine().stamp, member_id="new"))
+
+    assert "--force-new-cluster" not in settled(scene(disk, {"b": None, "c": None})).because
 
 
 @pytest.mark.parametrize(("served", "refused"), [("3.6.14", True), ("", False)])

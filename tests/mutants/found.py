@@ -1348,8 +1348,8 @@ FOUND = (
     mutant(
         "found: what was restored by hand under the same ids is started",
         "eco/core/situation.py",
-        "if restored and (disk",
-        "if False and (disk",
+        "if restored and disk.data",
+        "if False and disk.data",
         "tests/core/test_forced_data.py::test_a_snapshot_that_was_restored_under_the_same_ids_is_refused_where_that_member_has_served",
     ),
 )
