@@ -831,7 +831,7 @@ class Report(Struct, frozen=True):
     borrows: Loan | None = None
     """Whose database its log awaits, which goes on neither from its own nor from a snapshot."""
     lends: bool = False
-    """It would store its database for such a log, which is frozen or cannot be started."""
+    """Its data is frozen or cannot be started, and it would store the database for such a log."""
     lent: tuple[str, ...] = ()
     """The snapshots as which it has done so, for this claim."""
 

@@ -215,8 +215,7 @@ class _Work(Struct, frozen=True):
 
     def _is_useless(self, log: wal.Log) -> bool:
         """Whether the database is empty, or not the member's that it lies with. A spare may be of before it joined."""
-        with explained(self.base):
-            foreign = not self.is_spare and bolt.is_foreign(self.database, log.member_id)
+        foreign = not self.is_spare and bolt.is_foreign(self.database, log.member_id)
         return foreign or not self.database.consistent_index
 
     async def applied(self, log: wal.Log, end: wal.End, index: int, since: int) -> Path:
