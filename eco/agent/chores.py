@@ -306,8 +306,8 @@ class Records:
 
     def _remember(self, o: Observation) -> None:
         """Keep in my stamp what neither the store nor this agent alone should know: the last rosters, a failed sync,
-        etcd's version, the number under which my cluster is registered by now, and the volume: etcd may have been
-        started before the provider could name it.
+        etcd's version and number of voters, the number under which my cluster is registered by now, and the volume:
+        etcd may have been started before the provider could name it.
         """
         view = view_of(o)
         if view.disk is None or not view.disk.stamped or view.covered:
@@ -318,7 +318,7 @@ class Records:
         if isinstance(o.process, Running) and view.my_volume:
             then = replace(then, volume=view.my_volume)
         if view.serving and view.disk.data is Data.PRESENT:
-            then = replace(then, etcd=view.oldest)
+            then = replace(then, etcd=view.oldest, voters=len(view.voters))
         if then.generation and view.serving:
             then = replace(then, generation=max(then.generation, view.generation, view.leaders_generation))
         if (last := _rosters_to_keep(view)) is not None:

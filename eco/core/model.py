@@ -452,7 +452,7 @@ class Stamp(Struct, frozen=True):
     founded, and of a founder whose etcd ended before it had a log.
     `unsynced` is what etcd said when the disk failed to keep what it wrote: it may read well and be gone after a power
     cut. `etcd` is the earliest version among the members when this data set served last: etcd keeps its data in the
-    form of that one.
+    form of that one. `voters` is how many there were then; 0 where that is not known.
     """
 
     name: str
@@ -473,6 +473,7 @@ class Stamp(Struct, frozen=True):
     discarded: tuple[str, ...] = ()
     unsynced: str = ""
     etcd: str = ""
+    voters: int = 0
     version: int = 1
 
     @property

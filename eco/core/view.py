@@ -787,11 +787,14 @@ class View:
     @cached_property
     def ousted(self) -> frozenset[Id]:
         """The members that my data has removed, where they are most of every voter set that may be in force: no agent
-        does that. Without any record, where it is left alone by that."""
-        removed = frozenset(self.disk.removed if self.disk is not None else ()) - {self.my_id}
+        does that. Without any record, where it is left alone by that. None where it was seen to serve with so few."""
+        disk = self.disk
+        if disk is None or 0 < disk.stamp.voters <= len(disk.peer_urls):
+            return frozenset()
+        removed = frozenset(disk.removed) - {self.my_id}
         sets = [{voter.member_id for voter in voters} for voters in self.voter_sets]
         if not sets:
-            return removed if self.disk and len(removed) > len(self.disk.peer_urls) == 1 else frozenset()
+            return removed if len(removed) > len(disk.peer_urls) == 1 else frozenset()
         most = self.my_id in self.recorded and all(len(removed & ids) >= majority(len(ids)) for ids in sets)
         return removed.intersection(*sets) if most else frozenset()
 

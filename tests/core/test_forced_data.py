@@ -19,7 +19,7 @@ from tests.core.test_traces import settled
 if TYPE_CHECKING:
     from eco.core.model import Observation
 
-FORCED = replace(mine(), peer_urls={"ma": (url("a"),)}, removed=("mb", "mc"))
+FORCED = replace(mine(), stamp=replace(mine().stamp, voters=3), peer_urls={"ma": (url("a"),)}, removed=("mb", "mc"))
 
 
 def beside_a_majority() -> Observation:

@@ -1352,4 +1352,11 @@ FOUND = (
         "if False and disk.data",
         "tests/core/test_forced_data.py::test_a_snapshot_that_was_restored_under_the_same_ids_is_refused_where_that_member_has_served",
     ),
+    mutant(
+        "found: voters that were removed by hand are taken for a forcing",
+        "eco/core/view.py",
+        "if disk is None or 0 < disk.stamp.voters <= len(disk.peer_urls):",
+        "if disk is None:",
+        "tests/sim/test_other_times.py::test_members_that_were_removed_by_hand_while_the_store_was_away_are_not_missed",
+    ),
 )
