@@ -279,8 +279,8 @@ async def test_the_stamp_learns_the_volume_that_the_provider_could_not_name_when
     silent = Unknown("no route")
     assert View(replace(seen, group=silent)).my_volume != View(seen).my_volume
 
-    for o in (seen, replace(seen, group=silent)):
-        await write(leader, records_of(leader), o)
+    await write(leader, records_of(leader), seen)
+    await write(leader, records_of(leader), replace(await leader.look(), group=silent))
     after = await leader.look()
     assert View(replace(after, group=silent)).my_volume == View(after).my_volume == leader.volume
 
