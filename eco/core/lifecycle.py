@@ -41,7 +41,7 @@ from eco.core.steps import (
     UpdatePeerUrl,
     WriteRoster,
 )
-from eco.core.view import FORCED, Evidence, View
+from eco.core.view import Evidence, View
 
 Test = Callable[[View, Memory, Policy], str]
 Choice = Callable[[View, Memory, Policy, str], Step]
@@ -70,7 +70,7 @@ def _refuse(view: View, _memory: Memory, _policy: Policy, because: str) -> Step:
     changed a name."""
     if view.foreign or view.disk is None or view.disk.data is Data.ABSENT or isinstance(view.o.process, Running):
         return Hold(because)
-    if because.startswith(FORCED):  # it may be the only good data
+    if view.forced and not situation.disowned(view):  # it may be the only good data
         return Hold(because)
     if view.doubled:
         return Hold(f"{because}; give it a name of its own and an empty data directory, or switch it off")

@@ -34,6 +34,9 @@ UNLEARN = "stop eco and delete eco/cautions.json in the data directory"
 FORGET = f"to go on without them, {UNLEARN}"
 """The way out, where what has spoken against data is gone for good."""
 
+CHOOSE = "choose the data to go on with, and move the other away"
+"""The way out, where two histories have the same ids."""
+
 NEW = "this node is new, or has lost its data"
 
 
@@ -107,8 +110,16 @@ def _handmade(view: View) -> str:
     holders = sorted(r.name for r in view.reports.values() if r.member_id in view.ousted and r.holding.is_something)
     if not holders or view.quorum_seen:
         return ""
-    choice = "choose the data to go on with, and move the other directory away"
-    return f"{FORCED}; {listed(holders)} may hold writes that it lacks: {choice}"
+    return f"{FORCED}; {listed(holders)} may hold writes that it lacks: {CHOOSE}"
+
+
+def _forked(view: View) -> str:
+    """What was written to forced data is set aside as soon as a majority serves: none begins to, beside it."""
+    mine = (view.disk.cluster_id if view.disk is not None else "", view.generation)
+    forced = sorted(r.name for r in view.reports.values() if r.forced and (r.cluster_id, r.generation) == mine)
+    if not forced or view.quorum_seen or view.forced:
+        return ""
+    return f"{listed(forced)} holds data that was forced (--force-new-cluster), with writes of its own maybe: {CHOOSE}"
 
 
 def disowned(view: View) -> str:
@@ -218,7 +229,7 @@ def dormant(view: View, memory: Memory, policy: Policy) -> str:
 
 def unstartable(view: View, memory: Memory, policy: Policy) -> str:
     """What good data waits for before etcd is started on it; "" for nothing."""
-    told = _recalled(view, memory) or _outdated(view, memory) or _one_of_several(view, memory, policy)
+    told = _forked(view) or _recalled(view, memory) or _outdated(view, memory) or _one_of_several(view, memory, policy)
     return view.leap or told or setback.doubt(view) or outvoted(view, memory, policy) or copied(view, memory, policy)
 
 

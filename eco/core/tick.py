@@ -89,9 +89,10 @@ def alarms(view: View, memory: Memory, policy: Policy) -> tuple[str, ...]:
         *apart.alarms(view, memory),
         *membership.alarms(view, memory, policy),
     ]
-    if view.leading and view.o.upkeep.contested and not (_rivals(view) or contradiction(view, memory, policy)):
+    rivals = _rivals(view)
+    if view.leading and view.o.upkeep.contested and not (rivals or contradiction(view, memory, policy)):
         told.append("another cluster writes to this store under the same name: give copies of machines their own store")
-    told += [alarm for alarm in (_denied_life(view), _regressed(view), _rivals(view)) if alarm]
+    told += [alarm for alarm in (_denied_life(view), _regressed(view), rivals) if alarm]
     return tuple(sorted(told))
 
 

@@ -309,11 +309,16 @@ class View:
         running = (r for r in self.reports.values() if r.holding is Holding.RUNNING)
         return frozenset(r.member_id for r in running if not r.committed)
 
+    @property
+    def kin(self) -> list[Report]:
+        """The peers whose logs compare with others: one that was forced has gone its own way."""
+        return [r for r in self.reports.values() if not r.forced]
+
     @cached_property
     def logs(self) -> dict[Id, int]:
         """How far the logs of my generation reach at least, learners' and damaged ones, too: the last raft index by
         member. Nothing is known of an etcd that was running when its agent began, and has had no leader since."""
-        told = {r.member_id: r.last_index for r in self.reports.values() if r.generation == self.generation}
+        told = {r.member_id: r.last_index for r in self.kin if r.generation == self.generation}
         mine = {self.my_id: self.disk.last_index} if self.disk is not None else {}
         return {member: index for member, index in (told | mine).items() if index}
 
@@ -322,7 +327,7 @@ class View:
         """The highest raft index of my generation that anything calls committed: the last sign of life, the logs, and
         every etcd that was never off."""
         mine = (self.disk.cluster_id if self.disk is not None else "", self.generation)
-        ours = [r for r in self.reports.values() if (r.cluster_id, r.generation) == mine]
+        ours = [r for r in self.kin if (r.cluster_id, r.generation) == mine]
         told = [r.last_index if r.member_id in self.grown else r.committed for r in ours]
         return max([self.beaten(self.generation), self.disk.committed if self.disk is not None else 0, *told])
 
@@ -797,6 +802,11 @@ class View:
             return removed if len(removed) > len(disk.peer_urls) == 1 else frozenset()
         most = self.my_id in self.recorded and all(len(removed & ids) >= majority(len(ids)) for ids in sets)
         return removed.intersection(*sets) if most else frozenset()
+
+    @property
+    def forced(self) -> bool:
+        """My data is what `etcd --force-new-cluster` leaves, and was not started since."""
+        return bool(self.ousted) and not isinstance(self.o.process, Running)
 
     @property
     def _would_oust(self) -> bool:

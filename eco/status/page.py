@@ -315,6 +315,7 @@ def _report(o: Observation, d: Decision, holding: Holding, *, volume: str, waiti
         borrows=work.borrows,
         lends=view.lends,
         lent=view.lent,
+        forced=view.forced,
     )
 
 

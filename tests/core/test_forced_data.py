@@ -12,7 +12,7 @@ from eco.core.model import DataSet, Holding
 from eco.core.sight import Known, Unknown
 from eco.core.steps import Adopt, Hold, Start
 from eco.core.tick import tick
-from tests.core.scenes import POLICY, mine, says, scene, url
+from tests.core.scenes import POLICY, mine, nothing, says, scene, url
 from tests.core.test_news import led
 from tests.core.test_traces import settled
 
@@ -93,3 +93,28 @@ def test_a_longer_log_of_the_leaders_own_term_that_was_set_aside_tells_of_a_setb
     step = settled(o).step
 
     assert (isinstance(step, Adopt) and step.loss is not None) == outranks
+
+
+def beside_forced_data(last: tuple[int, int]) -> Observation:
+    """b and I are intact, and off."""
+    forced = says("c", Holding.DAMAGED, last, committed=last[1], forced=True)
+    return scene(mine(), {"b": says("b", Holding.HOLDING), "c": forced})
+
+
+@pytest.mark.parametrize("last", [(3, 20), (3, 90)])
+def test_a_majority_that_is_off_leaves_the_choice_to_a_person_however_far_forced_data_goes(
+    last: tuple[int, int],
+) -> None:
+    step = settled(beside_forced_data(last)).step
+
+    assert isinstance(step, Hold)
+    assert "c holds data that was forced" in step.because
+
+
+def test_it_starts_as_soon_as_the_forced_data_is_taken_away() -> None:
+    o = beside_forced_data((3, 90))
+    waited = settled(o).memory
+
+    step = tick(waited, replace(o, peers={**o.peers, "c": Known(nothing("c"))}), POLICY).step
+
+    assert isinstance(step, Start)

@@ -244,3 +244,27 @@ def test_a_person_chooses_between_forced_data_and_a_voters_log(new_fleet: Callab
 
     fleet.healthy(WELL)
     assert len(a.etcd.everything("k/")) == 100
+
+
+def test_an_intact_majority_goes_on_as_it_was_once_the_forced_data_is_taken_away(
+    new_fleet: Callable[..., Fleet],
+) -> None:
+    fleet = new_fleet(extra=QUICK)
+    a, b, c = fleet.nodes.values()
+    fleet.start()
+    fleet.healthy(BEGINS)
+    fleet.leader().etcd.put("theirs", "1")
+    power_off([a, b, c])
+    force(a, 0)
+
+    revive([a])
+    eventually(lambda: "--force-new-cluster" in a.because, BEGINS, "a tells of it", explain=fleet.picture)
+    revive([b, c])
+    told = "a holds data that was forced"
+    eventually(lambda: told in b.because and told in c.because, BEGINS, "they tell of it", explain=fleet.picture)
+    destroy([a])
+    revive([a])
+
+    fleet.healthy(WELL)
+    assert list(a.etcd.everything("theirs")) == ["theirs"]
+    assert len(fleet.charters()) == 1

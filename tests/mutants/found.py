@@ -1359,4 +1359,18 @@ FOUND = (
         "if disk is None:",
         "tests/sim/test_other_times.py::test_members_that_were_removed_by_hand_while_the_store_was_away_are_not_missed",
     ),
+    mutant(
+        "found: a forced log is taken for more of the same history",
+        "eco/core/view.py",
+        "for r in self.reports.values() if not r.forced]",
+        "for r in self.reports.values()]",
+        "tests/core/test_forced_data.py::test_it_starts_as_soon_as_the_forced_data_is_taken_away",
+    ),
+    mutant(
+        "found: a majority starts beside forced data",
+        "eco/core/situation.py",
+        "if not forced or view.quorum_seen or view.forced:",
+        "if True:",
+        "tests/core/test_forced_data.py::test_a_majority_that_is_off_leaves_the_choice_to_a_person_however_far_forced_data_goes",
+    ),
 )
