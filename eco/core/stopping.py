@@ -253,7 +253,8 @@ def _awaited(view: View) -> str:
     stuck = f"; {why}" if (why := unremovable(view)) else ""
     asked = view.o.intent.leaving_since is not None and indispensable(view)
     needed = "; without me there is no quorum until then (to stay, restart eco)" if asked else ""
-    return f"awaiting my removal by the leader's agent{stuck}{needed}"
+    when = "" if view.quorum_seen else ", once a quorum serves"
+    return f"awaiting my removal by the leader's agent{when}{stuck}{needed}"
 
 
 def unremovable(view: View) -> str:

@@ -194,6 +194,11 @@ class View:
         """What the provider says of a listed instance; None when it does not list it."""
         return self.listing.get(name)
 
+    @property
+    def leaving(self) -> bool:
+        """I was asked to leave, or the provider is taking me away."""
+        return self.o.intent.leaving_since is not None or self.presence(self.o.me) is Presence.LEAVING
+
     @cached_property
     def listing(self) -> dict[str, Presence]:
         """What the provider says of each listed instance."""

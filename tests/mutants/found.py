@@ -1306,7 +1306,7 @@ FOUND = (
     mutant(
         "found: a founder that has given up keeps its successors waiting",
         "eco/core/lifecycle.py",
-        " and not leaves:",
+        " and not view.leaving:",
         ":",
         "tests/sim/test_surplus_nodes.py::test_founders_whose_etcd_never_started_make_way_for_those_with_better_flags",
     ),
