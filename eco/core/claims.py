@@ -10,7 +10,8 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from eco.core.model import Holding, Medium, Presence
+from eco.core.instants import instant
+from eco.core.model import DataSet, Holding, Medium, Presence
 from eco.core.quorum import majority
 from eco.core.seeding import excused, listed, unwatched_word
 from eco.core.sight import Known, Unknown
@@ -32,7 +33,7 @@ from eco.core.view import Evidence, View
 
 if TYPE_CHECKING:
     from eco.core.decision import Memory
-    from eco.core.model import Voter
+    from eco.core.model import Id, Snapshot, Voter
     from eco.core.policy import Policy
 
 UNLISTED = "it answers, and the provider does not list it: bring it back into the group"
@@ -64,6 +65,7 @@ def obstacle_to_source(view: View, memory: Memory, policy: Policy) -> str:
         or _sign_of_life(view, memory, policy)
         or _earlier(view)
         or _unread(view, memory)
+        or _removed(view, memory, policy)
         or _rolled_back(view)
         or _forgotten(view, memory)
         or _ownerless(view)
@@ -165,7 +167,7 @@ def _unheard(view: View, memory: Memory, policy: Policy) -> str:
     leaving = {name for name, said in view.listing.items() if said is Presence.LEAVING and not view.orders}
     unheard = {*silent, *leaving} - {view.o.me, *view.reports}
     learners = [name for name in memory.cautions.last_learners if name in unheard]
-    if learners and not complete(view, memory) and (policy.recovery_waits or waited < policy.recovery_patience):
+    if learners and _may_gain(view, memory, policy):
         order = f"--lost {learners[0]}" if learners[0] in silent else "--yes"
         way_out = f"or say that it is lost: eco recover {order}"
         return f"awaiting {listed(learners)}, whose log may be the longest, as it was a learner; {way_out}"
@@ -173,10 +175,45 @@ def _unheard(view: View, memory: Memory, policy: Policy) -> str:
     return f"awaiting {listed(silent)}, which may hold data, for {left:.0f} s more" if silent and left > 0 else ""
 
 
+def _may_gain(view: View, memory: Memory, policy: Policy) -> bool:
+    """Whether a disk of somebody who is no voter is worth the wait: something may be missing, and there is patience."""
+    patient = policy.recovery_waits or leaderless(view, memory) < policy.recovery_patience
+    return patient and not complete(view, memory)
+
+
+def _removed(view: View, memory: Memory, policy: Policy) -> str:
+    """A voter that was removed after all that is left here holds what came in between (decision 54). The holder of the
+    best log alone knows whom that has removed."""
+    source, archive = best(view), archive_of(view)
+    theirs = isinstance(source, DataSet) and source.holder != view.o.me
+    if theirs or view.orders or archive is None or view.disk is None or not _may_gain(view, memory, policy):
+        return ""
+    former = (v for i, v in view.recorded.items() if view.replaced(i) and i not in view.disk.removed)
+    unsaved = (v for v in former if not any(_follows(view, s, v.member_id) for s in archive.snapshots))
+    names = sorted({v.name for v in unsaved if _is_away(view, v)})
+    if not names:
+        return ""
+    doubt = "which was removed lately, and whose disk may hold more than is here"
+    return f"awaiting {listed(names)}, {doubt}: start it on that disk; or go on without: eco recover --yes"
+
+
+def _follows(view: View, snapshot: Snapshot, member: Id) -> bool:
+    """Whether it is of after this member's removal. Clocks tell only of one that has come and gone since."""
+    named = (r for r in view.rosters if any(v.member_id == member for v in r.voters))
+    since = any((instant(r.at) or 0.0) >= (instant(snapshot.taken_at) or 0.0) for r in named)
+    return snapshot.generation == view.newest and member not in snapshot.voters and not since
+
+
+def _is_away(view: View, former: Voter) -> bool:
+    """Its instance is listed, and nothing is known of its disk. Who stays and reports has begun anew, on any disk."""
+    said = view.presence(former.name)
+    there = said is Presence.LEAVING or (said is Presence.PRESENT and former.name not in {view.o.me, *view.reports})
+    return there and view.evidence(former) is Evidence.UNKNOWN and not view.deleted(former)
+
+
 def _fallen_silent(view: View, memory: Memory, policy: Policy) -> str:
     """Who is no voter, and has told of more than the best that is here, is awaited as a voter is."""
-    patient = policy.recovery_waits or leaderless(view, memory) < policy.recovery_patience
-    if not patient or complete(view, memory) or any(order.accept_data_loss for order in view.orders):
+    if not _may_gain(view, memory, policy) or any(order.accept_data_loss for order in view.orders):
         return ""
     source = best(view)
     return awaited_for(view, {s.holder for s in memory.cautions.offered if source is None or beyond(s, source)})

@@ -47,12 +47,18 @@ def outvoted(view: View, memory: Memory, policy: Policy) -> str:
     if view.orders:
         return f"entries up to {committed} were committed, and I lack some: who has them leads a recovery"
     patience = policy.unhealthy_member_ttl
-    if view.reverted or (mine and committed > view.committed):  # as in any recovery
+    forgot = view.reverted or any(_most_lack(view, voters, committed) for voters in mine)
+    if forgot or (mine and committed > view.committed):  # as in any recovery
         patience = inf if policy.recovery_waits else policy.recovery_patience
     patient = missed(view, memory) < patience
     awaited = _awaited(view, committed, patient=patient) or (_off_the_record(view, memory) if patient else "")
     awaited = awaited or forgetful(view)
     return awaited or next((because for voters in mine if (because := _behind(view, voters, committed))), "")
+
+
+def _most_lack(view: View, voters: tuple[Voter, ...], committed: int) -> bool:
+    """Whether a majority tells of logs that lack something: some were set back then, whatever the records say."""
+    return sum(v.member_id in view.short_of(committed) for v in voters) >= majority(len(voters))
 
 
 def ever_committed(view: View, memory: Memory) -> int:

@@ -64,7 +64,7 @@ def _displaced(view: View, also: frozenset[Id]) -> str:
 def forgetful(view: View, also: frozenset[Id] = frozenset()) -> str:
     """Every voter that can still lead lacks what was committed, as disks were set back, and who has more can not
     lead: a learner, or a damaged disk."""
-    short = {member for member, index in view.logs.items() if index < view.committed} - view.grown
+    short = view.short_of(view.committed)
     for voters in view.voter_sets:
         left = {v.member_id: v.name for v in voters if not _lost(view, v, also)}
         reach = max((view.logs.get(member, 0) for member in left), default=0)

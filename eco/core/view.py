@@ -327,6 +327,10 @@ class View:
         mine = {self.my_id: self.disk.last_index} if self.disk is not None else {}
         return {member: index for member, index in (told | mine).items() if index}
 
+    def short_of(self, index: int) -> set[Id]:
+        """The members whose logs are known to end before this raft index."""
+        return {member for member, last in self.logs.items() if last < index} - self.grown
+
     @cached_property
     def committed(self) -> int:
         """The highest raft index of my generation that anything calls committed: the last sign of life, the logs, and

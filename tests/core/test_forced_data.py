@@ -12,12 +12,13 @@ from eco.core.model import DataSet, Holding
 from eco.core.sight import Known, Unknown
 from eco.core.steps import Adopt, Hold, Start
 from eco.core.tick import tick
-from tests.core.scenes import POLICY, mine, nothing, says, scene, url
+from tests.core.scenes import POLICY, SILENT, mine, nothing, says, scene, url
 from tests.core.test_news import led
 from tests.core.test_traces import settled
 
 if TYPE_CHECKING:
-    from eco.core.model import Observation
+    from eco.core.model import Observation, Report
+    from eco.core.sight import Sight
 
 FORCED = replace(mine(), stamp=replace(mine().stamp, voters=3), peer_urls={"ma": (url("a"),)}, removed=("mb", "mc"))
 
@@ -111,10 +112,11 @@ def test_a_majority_that_is_off_leaves_the_choice_to_a_person_however_far_forced
     assert "c holds data that was forced" in step.because
 
 
-def test_it_starts_as_soon_as_the_forced_data_is_taken_away() -> None:
+@pytest.mark.parametrize("then", [Known(nothing("c")), SILENT], ids=["wiped", "switched off"])
+def test_it_starts_as_soon_as_the_forced_data_is_taken_away(then: Sight[Report]) -> None:
     o = beside_forced_data((3, 90))
     waited = settled(o).memory
 
-    step = tick(waited, replace(o, peers={**o.peers, "c": Known(nothing("c"))}), POLICY).step
+    step = tick(waited, replace(o, peers={**o.peers, "c": then}), POLICY).step
 
     assert isinstance(step, Start)

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 import pytest
 
 from tests.e2e.patience import CROWDED, eventually
+from tests.e2e.recovery import QUICK, destroy, power_off, revive, snapshots
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -70,3 +71,23 @@ def test_an_instance_taken_off_the_list_hands_over_and_leaves_row36(new_fleet: C
     eventually(lambda: leader.etcd_pid() is None, 20, "its etcd has stopped", explain=fleet.picture)
     assert fleet.ledger.longest_gap(since) < 3 * CROWDED
     fleet.ledger.settle()
+
+
+def test_a_voter_that_was_just_removed_is_awaited_when_the_others_are_lost(new_fleet: Callable[..., Fleet]) -> None:
+    fleet = new_fleet(extra=QUICK).born()
+    a, b, c = fleet.nodes.values()
+    eventually(lambda: snapshots(fleet), 40, "the first snapshot")
+    fleet.leader().etcd.put("only/on/disks", "1")
+    fleet.group.desired = 2
+    fleet.group.publish()
+    fleet.healthy(60, ["a", "b"])
+    eventually(lambda: list(fleet.store.rglob("*confirmed*")), 20, "the removal is on record")
+
+    power_off([c])
+    destroy([a, b])
+    revive([a, b])
+    eventually(lambda: "c, which was removed" in a.because, 60, "c is awaited", explain=fleet.picture)
+    revive([c])
+
+    fleet.healthy(90, ["a", "b"])
+    assert list(a.etcd.everything("only/")) == ["only/on/disks"]

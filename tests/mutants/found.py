@@ -1364,7 +1364,7 @@ FOUND = (
         "eco/core/view.py",
         "for r in self.reports.values() if not r.forced]",
         "for r in self.reports.values()]",
-        "tests/core/test_forced_data.py::test_it_starts_as_soon_as_the_forced_data_is_taken_away",
+        "tests/core/test_forced_data.py::test_it_starts_as_soon_as_the_forced_data_is_taken_away[switched off]",
     ),
     mutant(
         "found: a majority starts beside forced data",
@@ -1372,5 +1372,26 @@ FOUND = (
         "if not forced or view.quorum_seen or view.forced:",
         "if True:",
         "tests/core/test_forced_data.py::test_a_majority_that_is_off_leaves_the_choice_to_a_person_however_far_forced_data_goes",
+    ),
+    mutant(
+        "found: a voter that was just removed is not awaited",
+        "eco/core/claims.py",
+        "        or _removed(view, memory, policy)\n",
+        "",
+        "tests/sim/test_removed_members.py::test_a_voter_survives_that_has_not_heard_of_the_removal",
+    ),
+    mutant(
+        "found: a removed voter is awaited although a snapshot has all it has",
+        "eco/core/claims.py",
+        "return snapshot.generation == view.newest and member",
+        "return False and member",
+        "tests/sim/test_removed_members.py::test_it_is_not_awaited_once_a_snapshot_holds_all_that_it_does",
+    ),
+    mutant(
+        "found: only the records tell that a majority was set back",
+        "eco/core/forgetting.py",
+        " or any(_most_lack(view, voters, committed) for voters in mine)",
+        "",
+        "tests/sim/test_majority_that_lacks.py::test_a_majority_that_lacks_what_was_committed_awaits_it_although_no_record_tells_that_it_was_set_back",
     ),
 )

@@ -1,0 +1,135 @@
+"""A member that was removed after the newest snapshot is off when all who stay are lost."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+import pytest
+
+from eco.core.model import Presence
+from eco.sim.stage import healthy
+from tests.sim.stories import AVAILABLE, WELL, destroy, followers, founded, generations, mount_late, serving, told, wipe
+from tests.sim.test_restored_stores import recover
+
+if TYPE_CHECKING:
+    from eco.sim.disk import Volume
+    from eco.sim.machine import Machine
+    from eco.sim.stage import Stage
+
+
+async def scaled_in(stage: Stage, *, after: float = 3.0, name: str = "c") -> Machine:
+    """It is removed and off, and so many seconds later the disks of a and b are wiped."""
+    await stage.for_seconds(20)
+    leaves, stage.provider.desired = stage.machines[name], 2
+    leaves.presence = Presence.LEAVING
+    await stage.until(healthy("ab"), WELL, "removed")
+    leaves.lose_power()
+    await stage.for_seconds(after)
+    for each in "ab":
+        wipe(stage.machines[each])
+    return leaves
+
+
+@pytest.mark.parametrize("name", ["c", "d"])
+def test_what_its_disk_holds_is_kept(name: str) -> None:
+    """d has come and gone since the snapshot."""
+
+    async def story(stage: Stage) -> None:
+        if name == "d":
+            await stage.until(lambda _: bool(stage.snapshots), WELL, "backed up")
+            stage.provider.desired = 3
+            stage.add("d").start_agent()
+            await stage.until(healthy("abd"), WELL, "grown")
+        leaves = await scaled_in(stage, name=name)
+        stage.later(300, leaves.power_on)
+
+        await kept(stage, leaves.volume)
+        await stage.until(healthy("ab"), WELL, "well")
+
+    told("abc" if name == "c" else "ab", story, loses=True)
+
+
+async def kept(stage: Stage, volume: Volume) -> None:
+    """The next generation has every acknowledged write that lies on this volume."""
+    held = {write for _, log in stage.judge.logs("", volume) for write in log.writes()} & set(stage.judge.ledger)
+    await stage.until(founded(2), WELL, "recovered")
+
+    assert held
+    assert not held - stage.clusters[stage.judge.charters[2].cluster_id].committed.writes()
+
+
+def test_its_volume_is_mounted_late() -> None:
+    async def story(stage: Stage) -> None:
+        await stage.for_seconds(20)
+        c, stage.provider.desired = stage.machines["c"], 2
+        c.presence = Presence.LEAVING
+        await stage.until(healthy("ab"), WELL, "removed")
+
+        right = mount_late(c)
+        stage.later(300, lambda: c.remount(right))
+        for name in "ab":
+            wipe(stage.machines[name])
+
+        await kept(stage, right)
+
+    told("abc", story, loses=True)
+
+
+def test_a_voter_survives_that_has_not_heard_of_the_removal() -> None:
+    async def story(stage: Stage) -> None:
+        await stage.for_seconds(10)
+        lags, leaves, *_ = followers(stage)
+        files = lags.volume.files
+        assert files is not None
+        files.starved = True
+        await stage.for_seconds(10)
+        stage.provider.desired, leaves.presence = 4, Presence.LEAVING
+        await stage.until(lambda _: len(serving(stage).voters()) == 4, WELL, "removed")
+        await stage.for_seconds(3)
+
+        leaves.lose_power()
+        stage.later(300, leaves.power_on)
+        destroy(stage, set("abcde") - {lags.name, leaves.name})
+        files.starved = False
+
+        await kept(stage, leaves.volume)
+
+    told("abcde", story, loses=True)
+
+
+@pytest.mark.parametrize("end", ["terminated", "unlisted", "claim deleted", "order"])
+def test_the_wait_ends(end: str) -> None:
+    async def story(stage: Stage) -> None:
+        if end == "claim deleted":
+            stage.provider.claims = True
+            await stage.for_seconds(5)
+        leaves = await scaled_in(stage)
+        await stage.for_seconds(200)
+        assert generations(stage) == [1]
+        assert "awaiting c, which was removed" in stage.scene()
+
+        if end == "order":
+            await recover(stage, "a")
+        elif end == "claim deleted":
+            leaves.volumes.clear()
+        else:
+            stage.take_away("c", gone=end == "terminated")
+        await stage.until(founded(2), 60, "recovered")
+
+    told("abc", story, loses=True)
+
+
+def test_available_loses_its_patience() -> None:
+    async def story(stage: Stage) -> None:
+        await scaled_in(stage)
+        await stage.until(founded(2), WELL, "recovered")
+
+    told("abc", story, loses=True, policy=AVAILABLE)
+
+
+def test_it_is_not_awaited_once_a_snapshot_holds_all_that_it_does() -> None:
+    async def story(stage: Stage) -> None:
+        await scaled_in(stage, after=90)
+        await stage.until(founded(2), 60, "recovered")
+
+    told("abc", story, loses=True)
