@@ -11,7 +11,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from eco.core.instants import instant
-from eco.core.model import DataSet, Holding, Medium, Presence
+from eco.core.model import DataSet, Holding, Medium, Presence, Snapshot
 from eco.core.quorum import majority
 from eco.core.seeding import excused, listed, unwatched_word
 from eco.core.sight import Known, Unknown
@@ -20,7 +20,10 @@ from eco.core.survivors import (
     best,
     beyond,
     complete,
+    data_sets,
+    described,
     generation_told,
+    is_forced,
     is_witness,
     ordered,
     passing,
@@ -33,7 +36,7 @@ from eco.core.view import Evidence, View
 
 if TYPE_CHECKING:
     from eco.core.decision import Memory
-    from eco.core.model import Id, Snapshot, Voter
+    from eco.core.model import Id, Voter
     from eco.core.policy import Policy
 
 UNLISTED = "it answers, and the provider does not list it: bring it back into the group"
@@ -66,6 +69,7 @@ def obstacle_to_source(view: View, memory: Memory, policy: Policy) -> str:
         or _earlier(view)
         or _unread(view, memory)
         or _removed(view, memory, policy)
+        or _forked(view)
         or _rolled_back(view)
         or _forgotten(view, memory)
         or _ownerless(view)
@@ -195,6 +199,17 @@ def _removed(view: View, memory: Memory, policy: Policy) -> str:
         return ""
     doubt = "which was removed lately, and whose disk may hold more than is here"
     return f"awaiting {listed(names)}, {doubt}: start it on that disk; or go on without: eco recover --yes"
+
+
+def _forked(view: View) -> str:
+    """Forced data may hold writes of its own, however far a snapshot of the others goes."""
+    source, forced = best(view), [s.holder for s in data_sets(view) if is_forced(view, s)]
+    if not forced or view.orders or not isinstance(source, Snapshot):
+        return ""
+    either = (
+        f"the data of {listed(forced)} was forced, and it and {described(source)} may each hold what the other lacks"
+    )
+    return f"{either}: eco recover --yes goes on with the forced data; for the snapshot, move that data away"
 
 
 def _follows(view: View, snapshot: Snapshot, member: Id) -> bool:

@@ -33,6 +33,7 @@ from eco.core.survivors import (
     data_sets,
     falls_short,
     generation_told,
+    is_preferred,
     is_witness,
     ordered,
     passing,
@@ -306,7 +307,7 @@ def _outranked(view: View, memory: Memory, side: Side) -> str:
         return "I1: the data set that was made ready cannot be read any more, or has grown since"
     if any(beyond(other, log) for other in logs):
         return "I1: another log reaches further"
-    if any(beyond(s, log) for s in snapshots):
+    if any(beyond(s, log) for s in snapshots) and not is_preferred(view, log):
         return "I1: a snapshot reaches further"
     loose = view.loose(view.newest)
     return f"I1: {min(loose)} holds data that is not frozen" if loose else _past(view, log.generation)

@@ -48,6 +48,7 @@ from eco.core.survivors import (
     described,
     falls_short,
     hindrance,
+    is_forced,
     is_last_word,
     loan,
     no_source,
@@ -349,6 +350,8 @@ def loss(view: View, side: Side, restored: Restored, source: DataSet | Snapshot)
         says += " and none has served since"
     if unsure := _unsure(view, restored, source):
         says += f"; so may up to {unsure} of the writes before it, if another leader had replaced the end of this log"
+    if is_forced(view, source):
+        says += "; so may earlier ones, which the others took before this data was forced, or since"
     says += f"; {restored.dropped}" if restored.dropped else ""
     passed = sorted(key for key in archive.condemned if key > reference(source)) if archive else []
     says += f"; newer snapshots that cannot be restored from: {', '.join(passed)}" if passed else ""

@@ -432,7 +432,8 @@ def _served_by_others(view: View) -> str:
 def _missed(view: View, memory: Memory, policy: Policy) -> str:
     """Who is awaited, and every way out."""
     voters = [v for v in (view.voter_sets or ((),))[-1] if v.name != view.o.me and not view.alive(v)]
-    awaited = [v.name for v in voters]
+    added = (m for m in view.voters if view.recorded and m.id not in view.recorded and view.status_of(m.id) is None)
+    awaited = [*(v.name for v in voters), *(f"{view.name_of(m)} (a voter on no record)" for m in added)]
     reason = unusable(view, policy)
     nobody = "nobody else is missing" if reason else "nobody is missing: it may be an election"
     whom = f"awaiting {listed(sorted(awaited))}" if awaited else nobody

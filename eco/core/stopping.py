@@ -90,7 +90,7 @@ def dismissed(view: View) -> bool:
 
 
 def _holds(view: View) -> bool:
-    return view.disk is not None and view.disk.data is Data.PRESENT and not view.removed
+    return view.disk is not None and view.disk.data is Data.PRESENT and not (view.removed or view.forced)
 
 
 def _others_running(view: View) -> list[str]:

@@ -277,9 +277,21 @@ def best(view: View) -> DataSet | Snapshot | None:
         if chosen is None or log is None or not beyond(log, chosen) or order.accept_data_loss:
             return chosen
     snapshot = good[-1] if good else None
-    if snapshot is None or log is None:
+    if snapshot is None or log is None or is_preferred(view, log):
         return log or snapshot
     return snapshot if beyond(snapshot, log) else log
+
+
+def is_forced(view: View, source: DataSet | Snapshot | None) -> bool:
+    """Whether it is data of the newest generation that a person has forced: it compares with nothing else."""
+    if not isinstance(source, DataSet) or (source.place, source.generation) != (MEMBER, view.newest):
+        return False
+    return view.forced if source.holder == view.o.me else view.reports[source.holder].forced
+
+
+def is_preferred(view: View, log: DataSet) -> bool:
+    """Who has forced data, and orders a recovery without naming a snapshot, has chosen that data (decision 53)."""
+    return view.orders != () and is_forced(view, log)
 
 
 def _hopeless(view: View) -> Mapping[str, str]:

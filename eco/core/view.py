@@ -800,17 +800,22 @@ class View:
 
     @cached_property
     def ousted(self) -> frozenset[Id]:
-        """The members that my data has removed, where they are most of every voter set that may be in force: no agent
-        does that. Without any record, where it is left alone by that. None where it was seen to serve with so few."""
+        """The voters that my data does without, where they are most of those that serve, or of every set that may be in
+        force, and it has removed some of them, or all that it knew: no agent does that. Without any record, whom it has
+        removed to be alone. None where it was seen to serve with so few, or the records are older than my join."""
         disk = self.disk
         if disk is None or 0 < disk.stamp.voters <= len(disk.peer_urls):
             return frozenset()
-        removed = frozenset(disk.removed) - {self.my_id}
+        removed, kept = frozenset(disk.removed) - {self.my_id}, set(disk.peer_urls)
         sets = [{voter.member_id for voter in voters} for voters in self.voter_sets]
-        if not sets:
-            return removed if len(removed) > len(disk.peer_urls) == 1 else frozenset()
-        most = self.my_id in self.recorded and all(len(removed & ids) >= majority(len(ids)) for ids in sets)
-        return removed.intersection(*sets) if most else frozenset()
+        if self.quorum_seen:
+            sets = [{member.id for member in self.voters}]
+        elif not sets:
+            return removed if len(removed) > len(kept) == 1 else frozenset()
+        elif disk.stamp.started and self.my_id not in self.recorded:
+            return frozenset()
+        most = all(len(ids - kept) >= majority(len(ids)) and (removed & ids or len(kept) == 1) for ids in sets)
+        return frozenset(set.intersection(*sets) - kept - {self.my_id}) if removed and most else frozenset()
 
     @property
     def forced(self) -> bool:
@@ -821,8 +826,10 @@ class View:
     def _would_oust(self) -> bool:
         """Whether one of them may live. A person's word is for a recovery, which fences who comes back after all."""
         if self.quorum_seen:
-            return any(member.id in self.ousted for member in self.voters)
-        told = {self.evidence(v) for i, v in self.recorded.items() if i in self.ousted and v.name != self.o.me}
+            return bool(self.ousted)
+        kept = self.disk.peer_urls if self.disk is not None else {}
+        with_me = {self.o.me, *(r.name for r in self.reports.values() if r.member_id in kept)}
+        told = {self.evidence(v) for i, v in self.recorded.items() if i in self.ousted and v.name not in with_me}
         return not told <= {Evidence.WIPED, Evidence.GONE}
 
     @cached_property

@@ -152,8 +152,9 @@ class Holdings:
         log = salvage.reaching(self._path / "wal", log, read)
         # A restore leaves raft's configuration as it was: it names none of the members then.
         voters = [m for m in read.members if m.id in read.voters] or [m for m in read.members if not m.is_learner]
-        peer_urls = {m.id: m.peer_urls for m in voters if m.peer_urls}
-        return Findings(state, log, peer_urls, max(log.commit, read.consistent_index), read.removed, read.revision)
+        removed = (*read.removed, *(member for index, member in log.ousted if index > read.consistent_index))
+        peer_urls = {m.id: m.peer_urls for m in voters if m.peer_urls and m.id not in removed}
+        return Findings(state, log, peer_urls, max(log.commit, read.consistent_index), removed, read.revision)
 
     def _with_sent(self, found: Findings) -> Findings:
         """A recovery can use a database that a leader has sent, although the log does not tell of it yet."""

@@ -55,6 +55,10 @@ _HEAD = re.compile(rb"\x08[\x01-\x05]\x10[\x80-\xff]{0,9}[\x00-\x7f]", re.DOTALL
 """Type and crc of a record: two varint fields."""
 _FRAME = re.compile(rb"\x08(?<=\0\0\0[\x00\x81-\x87]\x08)[\x01-\x05]\x10")
 """What may be the beginning of a record, behind its length. With a fixed byte first, zeros are passed quickly."""
+_CHANGE = b"\x08\x01"
+_OUSTING = re.compile(rb"\x08\x01(?:[\x10\x18][\x80-\xff]*[\x00-\x7f]){2}\x22.(?:\x08\x00)?\x10\x01\x18", re.DOTALL)
+"""An entry that changes the members; and one that removes a member, up to its id, although no request has asked for it:
+only `--force-new-cluster` writes such (`CreateConfigChangeEnts` in server/storage/util.go)."""
 _LENGTH = Struct("<Q")
 _SIZE = (1 << 56) - 1
 _TOP = (0x00, 0x87, 0x86, 0x85, 0x84, 0x83, 0x82, 0x81)
@@ -79,7 +83,8 @@ class Log(msgspec.Struct, frozen=True):
     and `commit` are the last HardState's; the commit index is written lazily and may lag.
     `snapshot_term` and `snapshot_index` are the last snapshot mark's. `torn`: a last write was
     cut short and is not counted, as etcd will not count it either. `damage` says what is wrong,
-    "" when nothing is; then the other values are those up to the damage.
+    "" when nothing is; then the other values are those up to the damage. `ousted` are the
+    members that `--force-new-cluster` has removed, each behind the index of that entry.
     """
 
     member_id: Id = ""
@@ -93,6 +98,7 @@ class Log(msgspec.Struct, frozen=True):
     snapshot_index: int = 0
     torn: bool = False
     damage: str = ""
+    ousted: tuple[tuple[int, Id], ...] = ()
 
 
 def segments(directory: Path, *, since: int = 0) -> tuple[Path, ...]:
@@ -335,6 +341,7 @@ class _Reading:
         self.metadata = b""
         self.state = b""
         self.entry = b""
+        self.ousted: list[tuple[int, Id]] = []
         self.marks: list[bytes] = []
         """Those since the entry `before_mark`."""
         self.before_mark = b""
@@ -395,6 +402,8 @@ class _Reading:
                 raise _Broken(f"checksum mismatch at byte {offset}", torn=torn)
             if kind == ENTRY:
                 self.entry = data
+                if data.startswith(_CHANGE):
+                    self.ousted += _ousted(data)
             elif kind == STATE:
                 self.state = data
             elif kind != CRC:
@@ -436,7 +445,15 @@ class _Reading:
             snapshot_index=mark_index,
             torn=self.torn,
             damage=self.damage,
+            ousted=tuple(self.ousted),
         )
+
+
+def _ousted(entry: bytes) -> list[tuple[int, Id]]:
+    with suppress(IndexError):
+        if head := _OUSTING.match(entry):
+            return [(position(entry)[1], hexed(_varint(entry, head.end())[0]))]
+    return []
 
 
 def _frames(file: BinaryIO, chunk: int = _CHUNK) -> Iterator[_Frame]:

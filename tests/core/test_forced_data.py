@@ -2,22 +2,22 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 import pytest
 from msgspec.structs import replace
 
 from eco.core.decision import Memory
-from eco.core.model import DataSet, Holding
+from eco.core.model import DataSet, Holding, Intent, Order, Snapshot
 from eco.core.sight import Known, Unknown
-from eco.core.steps import Adopt, Hold, Start
+from eco.core.steps import Adopt, Hold, Restore, Start, Stop
 from eco.core.tick import tick
-from tests.core.scenes import POLICY, SILENT, mine, nothing, says, scene, url
+from tests.core.scenes import NOW, POLICY, SILENT, mine, nothing, says, scene, url
 from tests.core.test_news import led
 from tests.core.test_traces import settled
 
 if TYPE_CHECKING:
-    from eco.core.model import Observation, Report
+    from eco.core.model import Disk, Observation, Report
     from eco.core.sight import Sight
 
 FORCED = replace(mine(), stamp=replace(mine().stamp, voters=3), peer_urls={"ma": (url("a"),)}, removed=("mb", "mc"))
@@ -120,3 +120,59 @@ def test_it_starts_as_soon_as_the_forced_data_is_taken_away(then: Sight[Report])
     step = tick(waited, replace(o, peers={**o.peers, "c": then}), POLICY).step
 
     assert isinstance(step, Start)
+    assert waited.cautions.committed < (1, 90), "a recovery would tell of a loss"
+
+
+def test_an_agent_that_is_stopped_stores_no_snapshot_of_it() -> None:
+    o = replace(scene(FORCED, {"b": says("b", Holding.HOLDING), "c": None}), intent=Intent(stopping_since=NOW))
+
+    step = tick(Memory(), o, replace(POLICY, final_patience=60.0)).step
+
+    assert isinstance(step, Stop)
+    assert not step.final
+
+
+@pytest.mark.parametrize("removed", [("mb", "earlier"), ("earlier", "earliest")])
+def test_a_forced_copy_from_before_others_were_replaced_is_not_started(removed: tuple[str, ...]) -> None:
+    step = settled(scene(replace(FORCED, removed=removed), {"b": None, "c": None})).step
+
+    assert isinstance(step, Hold)
+    assert "--force-new-cluster" in step.because
+
+
+def added_by_hand(*peers: str) -> Disk:
+    """No agent has ever started it."""
+    stamp = replace(mine().stamp, incarnation="other", member_id="", started=False)
+    kept = {f"new {name}": (url(name),) for name in ("a", *peers)} | {"mb": (url("b"),)}
+    return replace(mine(), member_id="new a", stamp=stamp, peer_urls=kept, removed=("ma", "mc"))
+
+
+def test_nor_is_a_member_that_was_added_to_forced_data() -> None:
+    assert not isinstance(settled(scene(added_by_hand(), {"b": None, "c": None})).step, Start)
+
+
+def test_unless_all_that_were_removed_have_been_added_so() -> None:
+    c = says("c", Holding.HOLDING, incarnation="other", member_id="new c")
+
+    assert isinstance(settled(scene(added_by_hand("c"), {"b": says("b", Holding.HOLDING), "c": c})).step, Start)
+
+
+def all_that_is_left(**other: Any) -> Observation:
+    """It was frozen before the last of the others had come back empty; their snapshot goes further."""
+    disk = replace(FORCED, stamp=mine(pledge=2, lost="ab").stamp)
+    peers = {"b": nothing("b"), "c": nothing("c")}
+    return scene(disk, peers, snapshots=(Snapshot("theirs", 90, 10, 1, 90, 2),), **other)
+
+
+def test_no_snapshot_takes_its_place_unasked() -> None:
+    step = settled(all_that_is_left()).step
+
+    assert isinstance(step, Hold)
+    assert "may each hold what the other lacks" in step.because
+
+
+def test_an_order_chooses_it_over_a_snapshot() -> None:
+    step = settled(all_that_is_left(orders=(Order(2, 1, "n", "op", ""),))).step
+
+    assert isinstance(step, Restore)
+    assert isinstance(step.source, DataSet)

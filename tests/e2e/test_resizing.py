@@ -81,7 +81,7 @@ def test_a_voter_that_was_just_removed_is_awaited_when_the_others_are_lost(new_f
     fleet.group.desired = 2
     fleet.group.publish()
     fleet.healthy(60, ["a", "b"])
-    eventually(lambda: list(fleet.store.rglob("*confirmed*")), 20, "the removal is on record")
+    eventually(lambda: list(fleet.store.rglob("*.confirmed.json")), 20, "the removal is on record")
 
     power_off([c])
     destroy([a, b])

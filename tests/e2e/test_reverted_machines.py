@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import shutil
-import subprocess
 from contextlib import suppress
 from typing import TYPE_CHECKING
 
@@ -11,9 +10,7 @@ import pytest
 
 from tests.e2e.gateway import NoAnswerError
 from tests.e2e.patience import eventually
-from tests.e2e.plain import flags
-from tests.e2e.processes import etcd_binary
-from tests.e2e.recovery import QUICK, destroy, lead, power_off, revive, snapshots
+from tests.e2e.recovery import QUICK, destroy, power_off, revive, snapshots
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable
@@ -164,107 +161,3 @@ def test_images_of_before_two_were_replaced_do_not_elect_each_other(new_fleet: C
 
     fleet.healthy(WELL)
     assert len(fleet["a"].etcd.everything("k/")) == 201
-
-
-def force(node: Node, writes: int) -> None:
-    """`etcd --force-new-cluster` on its data, by hand and where no member calls, for so many writes."""
-    aloof = f"--listen-peer-urls=http://{node.address}:12380"
-    argv = [str(etcd_binary()), *flags(node.name, node.address, node.data), aloof, "--force-new-cluster"]
-    forced = subprocess.Popen(argv, stderr=subprocess.DEVNULL)
-    try:
-        node.serves(BEGINS)
-        for number in range(writes):
-            node.etcd.put(f"k/{number}", "1")
-    finally:
-        forced.terminate()
-        forced.wait()
-
-
-def test_data_that_was_forced_beside_a_majority_that_serves_does_not_end_it(new_fleet: Callable[..., Fleet]) -> None:
-    """Its etcd would tell the others that they were removed, and they would believe it."""
-    fleet = new_fleet(extra=QUICK | {"unhealthy-member-ttl": "180s"})
-    a, b, _ = fleet.nodes.values()
-    fleet.start()
-    fleet.healthy(BEGINS)
-    lead(fleet, b)
-    power_off([a])
-    for number in range(50):
-        b.etcd.put(f"theirs/{number}", "1")
-    force(a, 0)
-
-    revive([a])
-
-    eventually(lambda: list((a.data / "eco" / "old").glob("*")), BEGINS, "it is set aside", explain=fleet.picture)
-    fleet.healthy(WELL)
-    assert len(a.etcd.everything("theirs/")) == 50
-
-
-@pytest.mark.long
-def test_a_cluster_that_was_forced_on_a_member_of_an_old_term_is_not_outranked_by_what_it_left_behind(
-    new_fleet: Callable[..., Fleet],
-) -> None:
-    fleet = new_fleet(extra=QUICK | {"unhealthy-member-ttl": "180s"})
-    a, b, c = fleet.nodes.values()
-    fleet.start()
-    fleet.healthy(BEGINS)
-    eventually(lambda: snapshots(fleet), BEGINS, "the first snapshot")
-    power_off([a])
-    for node in (b, c) * 5:
-        lead(fleet, node)
-    c.ask("snapshot")
-    power_off([b, c])
-    destroy([b, c])
-    force(a, 100)
-
-    revive([a, b, c])
-    fleet.healthy(WELL)
-    eventually(lambda: len(fleet.founded()) == 2, BEGINS, "it is registered anew", explain=fleet.picture)
-    destroy([b, c])
-    revive([b, c])
-
-    fleet.healthy(WELL)
-    assert len(a.etcd.everything("k/")) == 100
-
-
-@pytest.mark.long
-def test_a_person_chooses_between_forced_data_and_a_voters_log(new_fleet: Callable[..., Fleet]) -> None:
-    fleet = new_fleet(extra=QUICK | {"unhealthy-member-ttl": "180s"})
-    a, b, c = fleet.nodes.values()
-    fleet.start()
-    fleet.healthy(BEGINS)
-    power_off([a, b, c])
-    destroy([c])
-    force(a, 100)
-
-    revive([a, b, c])
-    assert "b may hold writes that it lacks" in a.shows("ALIEN", BEGINS)
-    assert a.etcd_pid() is None
-    destroy([b])
-    revive([b])
-
-    fleet.healthy(WELL)
-    assert len(a.etcd.everything("k/")) == 100
-
-
-def test_an_intact_majority_goes_on_as_it_was_once_the_forced_data_is_taken_away(
-    new_fleet: Callable[..., Fleet],
-) -> None:
-    fleet = new_fleet(extra=QUICK)
-    a, b, c = fleet.nodes.values()
-    fleet.start()
-    fleet.healthy(BEGINS)
-    fleet.leader().etcd.put("theirs", "1")
-    power_off([a, b, c])
-    force(a, 0)
-
-    revive([a])
-    eventually(lambda: "--force-new-cluster" in a.because, BEGINS, "a tells of it", explain=fleet.picture)
-    revive([b, c])
-    told = "a holds data that was forced"
-    eventually(lambda: told in b.because and told in c.because, BEGINS, "they tell of it", explain=fleet.picture)
-    destroy([a])
-    revive([a])
-
-    fleet.healthy(WELL)
-    assert list(a.etcd.everything("theirs")) == ["theirs"]
-    assert len(fleet.charters()) == 1

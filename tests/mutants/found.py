@@ -1364,7 +1364,7 @@ FOUND = (
         "eco/core/view.py",
         "for r in self.reports.values() if not r.forced]",
         "for r in self.reports.values()]",
-        "tests/core/test_forced_data.py::test_it_starts_as_soon_as_the_forced_data_is_taken_away[switched off]",
+        "tests/core/test_forced_data.py::test_it_starts_as_soon_as_the_forced_data_is_taken_away[wiped]",
     ),
     mutant(
         "found: a majority starts beside forced data",
@@ -1393,5 +1393,33 @@ FOUND = (
         " or any(_most_lack(view, voters, committed) for voters in mine)",
         "",
         "tests/sim/test_majority_that_lacks.py::test_a_majority_that_lacks_what_was_committed_awaits_it_although_no_record_tells_that_it_was_set_back",
+    ),
+    mutant(
+        "found: forced data leaves a final snapshot",
+        "eco/core/stopping.py",
+        "not (view.removed or view.forced)",
+        "not view.removed",
+        "tests/core/test_forced_data.py::test_an_agent_that_is_stopped_stores_no_snapshot_of_it",
+    ),
+    mutant(
+        "found: a forced copy from before all others were replaced is started",
+        "eco/core/view.py",
+        " or len(kept) == 1) for",
+        ") for",
+        "tests/core/test_forced_data.py::test_a_forced_copy_from_before_others_were_replaced_is_not_started[removed1]",
+    ),
+    mutant(
+        "found: a member that was added to forced data is started",
+        "eco/core/view.py",
+        "elif disk.stamp.started and self.my_id",
+        "elif self.my_id",
+        "tests/core/test_forced_data.py::test_nor_is_a_member_that_was_added_to_forced_data",
+    ),
+    mutant(
+        "found: a snapshot takes the place of forced data unasked",
+        "eco/core/claims.py",
+        "        or _forked(view)\n",
+        "",
+        "tests/core/test_forced_data.py::test_no_snapshot_takes_its_place_unasked",
     ),
 )
