@@ -11,7 +11,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from eco.core.instants import instant
-from eco.core.model import DataSet, Holding, Medium, Presence, Snapshot
+from eco.core.model import DataSet, Holding, Medium, Presence
 from eco.core.quorum import majority
 from eco.core.seeding import excused, listed, unwatched_word
 from eco.core.sight import Known, Unknown
@@ -36,7 +36,7 @@ from eco.core.view import Evidence, View
 
 if TYPE_CHECKING:
     from eco.core.decision import Memory
-    from eco.core.model import Id, Voter
+    from eco.core.model import Id, Snapshot, Voter
     from eco.core.policy import Policy
 
 UNLISTED = "it answers, and the provider does not list it: bring it back into the group"
@@ -197,26 +197,28 @@ def _removed(view: View, memory: Memory, policy: Policy) -> str:
     names = sorted({v.name for v in unsaved if _is_away(view, v)})
     if not names:
         return ""
-    doubt = "which was removed lately, and whose disk may hold more than is here"
+    doubt = "which was removed, and whose disk may hold more than is here"
     return f"awaiting {listed(names)}, {doubt}: start it on that disk; or go on without: eco recover --yes"
 
 
 def _forked(view: View) -> str:
-    """Forced data may hold writes of its own, however far a snapshot of the others goes."""
+    """Forced data may hold writes of its own, however far what is left of the others goes."""
     source, forced = best(view), [s.holder for s in data_sets(view) if is_forced(view, s)]
-    if not forced or view.orders or not isinstance(source, Snapshot):
+    if not forced or view.orders or source is None or is_forced(view, source):
         return ""
     either = (
         f"the data of {listed(forced)} was forced, and it and {described(source)} may each hold what the other lacks"
     )
-    return f"{either}: eco recover --yes goes on with the forced data; for the snapshot, move that data away"
+    return f"{either}: eco recover --yes goes on with the forced data; for the other, move the forced data away"
 
 
 def _follows(view: View, snapshot: Snapshot, member: Id) -> bool:
-    """Whether it is of after this member's removal. Clocks tell only of one that has come and gone since."""
+    """Whether it is of after this member's removal. Clocks tell only of one that has come and gone since. A final
+    snapshot names no voters, and may be of a member that was behind."""
     named = (r for r in view.rosters if any(v.member_id == member for v in r.voters))
     since = any((instant(r.at) or 0.0) >= (instant(snapshot.taken_at) or 0.0) for r in named)
-    return snapshot.generation == view.newest and member not in snapshot.voters and not since
+    without = snapshot.voters != () and member not in snapshot.voters
+    return snapshot.generation == view.newest and without and not since
 
 
 def _is_away(view: View, former: Voter) -> bool:

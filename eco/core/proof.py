@@ -305,7 +305,7 @@ def _outranked(view: View, memory: Memory, side: Side) -> str:
     log = next((s for s in logs if s.holder == view.o.me and s.place == side.source), None)
     if log is None or (view.disk is not None and view.disk.outgrown):
         return "I1: the data set that was made ready cannot be read any more, or has grown since"
-    if any(beyond(other, log) for other in logs):
+    if any(beyond(other, log) for other in logs) and not is_preferred(view, log):
         return "I1: another log reaches further"
     if any(beyond(s, log) for s in snapshots) and not is_preferred(view, log):
         return "I1: a snapshot reaches further"

@@ -9,13 +9,13 @@ costs a little work and harms nobody. It is never a member whose data a comparis
 So a handover neither skips nor doubles, nothing has to be remembered, and a generation that has none yet (after a
 birth, an adoption, a recovery) gets its first one at once. Another follows when the voters have changed. The log of
 who has joined begins with the database that it was sent: should it survive alone and lose that one, it needs a snapshot
-to go on from. And who has left is not awaited by a recovery, so the store has to hold all that its disk does.
+to go on from. And who has left is awaited by a recovery until the store holds all that its disk does.
 
 **Whether** anything is new follows from the raft index of the last applied entry, which every change moves, those of
 users, leases and members included, and which stands still in a quiet cluster. (The key-value revision tells of keys
 alone.) An election or a restart moves it, too, and costs one snapshot.
 
-The wall clock spaces snapshots and decides nothing else. A clock that is set forward makes one too many, one set back
+Here the wall clock only spaces snapshots. A clock that is set forward makes one too many, one set back
 delays the next by no more than `SKEW`: a newest snapshot that was taken in the future says nothing about when the
 next is due, and it is taken at once.
 """

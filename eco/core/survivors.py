@@ -271,7 +271,7 @@ def best(view: View) -> DataSet | Snapshot | None:
     archive, hopeless = archive_of(view), _hopeless(view)
     good = [s for s in archive.snapshots if s.key not in hopeless] if archive else []
     logs = sorted(data_sets(view), key=lambda s: ([-each for each in _last(s)], s.damage != "", s.holder, s.place))
-    log = logs[0] if logs else None
+    log = next((s for s in logs if is_preferred(view, s)), logs[0] if logs else None)
     if order := ordered(view):
         chosen = next((s for s in good if s.key == order.snapshot), None)
         if chosen is None or log is None or not beyond(log, chosen) or order.accept_data_loss:

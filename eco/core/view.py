@@ -807,14 +807,15 @@ class View:
         if disk is None or 0 < disk.stamp.voters <= len(disk.peer_urls):
             return frozenset()
         removed, kept = frozenset(disk.removed) - {self.my_id}, set(disk.peer_urls)
+        alone = kept == {disk.member_id}  # not so who has applied its own removal, and left another alone
         sets = [{voter.member_id for voter in voters} for voters in self.voter_sets]
         if self.quorum_seen:
             sets = [{member.id for member in self.voters}]
         elif not sets:
-            return removed if len(removed) > len(kept) == 1 else frozenset()
+            return removed if alone and len(removed) > 1 else frozenset()
         elif disk.stamp.started and self.my_id not in self.recorded:
             return frozenset()
-        most = all(len(ids - kept) >= majority(len(ids)) and (removed & ids or len(kept) == 1) for ids in sets)
+        most = all(len(ids - kept) >= majority(len(ids)) and (removed & ids or alone) for ids in sets)
         return frozenset(set.intersection(*sets) - kept - {self.my_id}) if removed and most else frozenset()
 
     @property

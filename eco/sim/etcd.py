@@ -383,11 +383,16 @@ class Cluster:
 
     def _apply(self, files: Files, *, at_once: bool) -> None:
         if at_once and files.log is not None and files.log.holds(self.committed):
-            files.applied, files.removed = self.committed, self.removed
+            files.applied = self.committed
             files.grown = max(files.grown, self.history)
             if KEYS + files.grown >= DEFAULT_QUOTA and not self.full:
                 self.full.add(files.member)
-            files.voters = {i: m.peer_urls for i, m in self.members.items() if not m.is_learner}
+            self.apply_members(files)
+
+    def apply_members(self, files: Files) -> None:
+        """Who votes, and who was removed: a member that ends over its own removal has applied that, too."""
+        files.voters = {i: m.peer_urls for i, m in self.members.items() if not m.is_learner}
+        files.removed = self.removed
 
     # ------------------------------------------------------------ membership
 

@@ -482,6 +482,7 @@ class Stage:
         cluster.turn(self.loop.time())
         for member, process in list(cluster.running.items()):
             if member not in cluster.members and self._hears_leader(cluster, process):
+                cluster.apply_members(process.files)
                 self.end_process(process, Exit.REMOVED, "the member has been permanently removed from the cluster")
         if cluster.leader != leader:
             led = cluster.members.get(cluster.leader)

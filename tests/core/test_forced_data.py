@@ -157,10 +157,10 @@ def test_unless_all_that_were_removed_have_been_added_so() -> None:
     assert isinstance(settled(scene(added_by_hand("c"), {"b": says("b", Holding.HOLDING), "c": c})).step, Start)
 
 
-def all_that_is_left(**other: Any) -> Observation:
+def all_that_is_left(aside: tuple[DataSet, ...] = (), **other: Any) -> Observation:
     """It was frozen before the last of the others had come back empty; their snapshot goes further."""
     disk = replace(FORCED, stamp=mine(pledge=2, lost="ab").stamp)
-    peers = {"b": nothing("b"), "c": nothing("c")}
+    peers = {"b": nothing("b", aside=aside), "c": nothing("c")}
     return scene(disk, peers, snapshots=(Snapshot("theirs", 90, 10, 1, 90, 2),), **other)
 
 
@@ -171,8 +171,10 @@ def test_no_snapshot_takes_its_place_unasked() -> None:
     assert "may each hold what the other lacks" in step.because
 
 
-def test_an_order_chooses_it_over_a_snapshot() -> None:
-    step = settled(all_that_is_left(orders=(Order(2, 1, "n", "op", ""),))).step
+@pytest.mark.parametrize("aside", [(), (DataSet("b", "old", 1, "ib", 2, 60),)])
+def test_an_order_chooses_it_over_what_the_others_have_left(aside: tuple[DataSet, ...]) -> None:
+    step = settled(all_that_is_left(aside, orders=(Order(2, 1, "n", "op", ""),))).step
 
     assert isinstance(step, Restore)
     assert isinstance(step.source, DataSet)
+    assert step.source.holder == "a"

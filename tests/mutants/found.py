@@ -1383,8 +1383,8 @@ FOUND = (
     mutant(
         "found: a removed voter is awaited although a snapshot has all it has",
         "eco/core/claims.py",
-        "return snapshot.generation == view.newest and member",
-        "return False and member",
+        "return snapshot.generation == view.newest and without",
+        "return False and without",
         "tests/sim/test_removed_members.py::test_it_is_not_awaited_once_a_snapshot_holds_all_that_it_does",
     ),
     mutant(
@@ -1404,7 +1404,7 @@ FOUND = (
     mutant(
         "found: a forced copy from before all others were replaced is started",
         "eco/core/view.py",
-        " or len(kept) == 1) for",
+        " or alone) for",
         ") for",
         "tests/core/test_forced_data.py::test_a_forced_copy_from_before_others_were_replaced_is_not_started[removed1]",
     ),
@@ -1421,5 +1421,19 @@ FOUND = (
         "        or _forked(view)\n",
         "",
         "tests/core/test_forced_data.py::test_no_snapshot_takes_its_place_unasked",
+    ),
+    mutant(
+        "found: who has left another alone is taken for forced",
+        "eco/core/view.py",
+        "alone = kept == {disk.member_id}",
+        "alone = len(kept) == 1",
+        "tests/sim/test_removed_members.py::test_the_disk_that_has_left_one_voter_alone_keeps_no_later_voters_from_starting",
+    ),
+    mutant(
+        "found: a final snapshot is taken to follow every removal",
+        "eco/core/claims.py",
+        "snapshot.voters != () and ",
+        "",
+        "tests/sim/test_removed_members.py::test_a_final_snapshot_of_before_does_not_end_the_wait",
     ),
 )

@@ -133,3 +133,55 @@ def test_it_is_not_awaited_once_a_snapshot_holds_all_that_it_does() -> None:
         await stage.until(founded(2), 60, "recovered")
 
     told("abc", story, loses=True)
+
+
+def test_a_final_snapshot_of_before_does_not_end_the_wait() -> None:
+    """It names no voters."""
+
+    async def story(stage: Stage) -> None:
+        await stage.for_seconds(20)
+        for machine in stage.machines.values():
+            machine.supervised = False
+            machine.stop_agent()
+        await stage.for_seconds(100)
+        for machine in stage.machines.values():
+            machine.supervised = True
+            machine.start_agent()
+        await stage.until(healthy("abc"), WELL, "back")
+
+        leaves = await scaled_in(stage)
+        stage.later(300, leaves.power_on)
+
+        await kept(stage, leaves.volume)
+
+    told("abc", story, loses=True)
+
+
+def test_the_disk_that_has_left_one_voter_alone_keeps_no_later_voters_from_starting() -> None:
+    """Like forced data it knows of one voter, and has removed the others."""
+
+    async def story(stage: Stage) -> None:
+        await stage.for_seconds(20)
+        for name, left in (("c", "ab"), ("b", "a")):
+            stage.provider.desired, stage.machines[name].presence = len(left), Presence.LEAVING
+            await stage.until(healthy(left), WELL, "removed")
+            await stage.for_seconds(3)
+            stage.machines[name].lose_power()
+        stage.take_away("c", gone=True)
+        stage.provider.desired = 3
+        for name in "de":
+            stage.add(name).start_agent()
+        await stage.until(healthy("ade"), WELL, "grown")
+        await stage.for_seconds(100)
+
+        for name in "ade":
+            stage.machines[name].lose_power()
+        stage.machines["b"].presence = Presence.PRESENT
+        stage.machines["b"].power_on()
+        await stage.for_seconds(20)
+        for name in "ade":
+            stage.machines[name].power_on()
+
+        await stage.until(healthy("ade"), WELL, "well")
+
+    told("abc", story)
