@@ -11,7 +11,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from eco.core.instants import instant
-from eco.core.model import DataSet, Holding, Medium, Presence
+from eco.core.model import Holding, Medium, Presence
 from eco.core.quorum import majority
 from eco.core.seeding import excused, listed, unwatched_word
 from eco.core.sight import Known, Unknown
@@ -63,12 +63,12 @@ def obstacle_to_source(view: View, memory: Memory, policy: Policy) -> str:
         next(filter(None, (_open(view, memory, policy, voters) for voters in view.voter_sets)), "")
         or _unfrozen(view)
         or _answering(view)
+        or _removed(view, memory, policy)
         or _unheard(view, memory, policy)
         or _fallen_silent(view, memory, policy)
         or _sign_of_life(view, memory, policy)
         or _earlier(view)
         or _unread(view, memory)
-        or _removed(view, memory, policy)
         or _forked(view)
         or _rolled_back(view)
         or _forgotten(view, memory)
@@ -176,7 +176,9 @@ def _unheard(view: View, memory: Memory, policy: Policy) -> str:
         way_out = f"or say that it is lost: eco recover {order}"
         return f"awaiting {listed(learners)}, whose log may be the longest, as it was a learner; {way_out}"
     left = policy.leaderless + policy.gather_patience - waited
-    return f"awaiting {listed(silent)}, which may hold data, for {left:.0f} s more" if silent and left > 0 else ""
+    if not silent or left <= 0:
+        return ""
+    return _forgotten(view, memory) or f"awaiting {listed(silent)}, which may hold data, for {left:.0f} s more"
 
 
 def _may_gain(view: View, memory: Memory, policy: Policy) -> bool:
@@ -186,19 +188,19 @@ def _may_gain(view: View, memory: Memory, policy: Policy) -> bool:
 
 
 def _removed(view: View, memory: Memory, policy: Policy) -> str:
-    """A voter that was removed after all that is left here holds what came in between (decision 54). The holder of the
-    best log alone knows whom that has removed."""
-    source, archive = best(view), archive_of(view)
-    theirs = isinstance(source, DataSet) and source.holder != view.o.me
-    if theirs or view.orders or archive is None or view.disk is None or not _may_gain(view, memory, policy):
+    """A voter that was removed after all that is left here holds what came in between (decision 54)."""
+    archive = archive_of(view)
+    if archive is None or not _may_gain(view, memory, policy):
         return ""
-    former = (v for i, v in view.recorded.items() if view.replaced(i) and i not in view.disk.removed)
+    applied = {*view.dropped, *(member for report in view.reports.values() for member in report.dropped)}
+    former = (v for i, v in view.recorded.items() if view.replaced(i) and i not in applied)
     unsaved = (v for v in former if not any(_follows(view, s, v.member_id) for s in archive.snapshots))
     names = sorted({v.name for v in unsaved if _is_away(view, v)})
     if not names:
         return ""
-    doubt = "which was removed, and whose disk may hold more than is here"
-    return f"awaiting {listed(names)}, {doubt}: start it on that disk; or go on without: eco recover --yes"
+    doubt = "which was removed, and whose disk may hold more than is here: start it on that disk"
+    way_out = f"--lost {names[0]}" if view.presence(names[0]) is Presence.PRESENT else "--yes"
+    return f"awaiting {listed(names)}, {doubt}; or go on without: eco recover {way_out}"
 
 
 def _forked(view: View) -> str:
@@ -222,9 +224,11 @@ def _follows(view: View, snapshot: Snapshot, member: Id) -> bool:
 
 
 def _is_away(view: View, former: Voter) -> bool:
-    """Its instance is listed, and nothing is known of its disk. Who stays and reports has begun anew, on any disk."""
-    said = view.presence(former.name)
-    there = said is Presence.LEAVING or (said is Presence.PRESENT and former.name not in {view.o.me, *view.reports})
+    """Its instance is listed, and nothing is known of its disk. Who stays and reports has begun anew, on any disk.
+    An order can only name who is present: any gives up who is being taken away."""
+    said, settled = view.presence(former.name), {name for order in view.orders for name, _ in order.lost}
+    silent = said is Presence.PRESENT and former.name not in {view.o.me, *view.reports, *settled}
+    there = silent or (said is Presence.LEAVING and not view.orders)
     return there and view.evidence(former) is Evidence.UNKNOWN and not view.deleted(former)
 
 

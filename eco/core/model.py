@@ -835,6 +835,8 @@ class Report(Struct, frozen=True):
     """Its data is frozen or cannot be started, and it would store the database for such a log."""
     lent: tuple[str, ...] = ()
     """The snapshots as which it has done so, for this claim."""
+    dropped: tuple[Id, ...] = ()
+    """The former voters on record whose removal its database had applied when it was last read."""
     forced: bool = False
     """Its data has removed most voters by itself: how far that log goes says nothing of anybody else's."""
 

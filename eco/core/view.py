@@ -636,6 +636,11 @@ class View:
         """Whether this member was a voter, and is in no voter set that may be in force."""
         return member in self.recorded and not any(v.member_id == member for voters in self.voter_sets for v in voters)
 
+    @property
+    def dropped(self) -> tuple[Id, ...]:
+        """The former voters on record whose removal my database has applied: it has all that they were sent."""
+        return tuple(i for i in self.disk.removed if self.replaced(i)) if self.disk is not None else ()
+
     def _aside(self, voter: Voter) -> bool:
         """Whether its own node has set this very data set aside: it takes part in nothing any more, and its log is
         compared like every other."""

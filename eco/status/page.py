@@ -314,6 +314,7 @@ def _report(o: Observation, d: Decision, holding: Holding, *, volume: str, waiti
         borrows=work.borrows,
         lends=view.lends,
         lent=view.lent,
+        dropped=view.dropped,
         forced=view.forced,
     )
 

@@ -1378,7 +1378,7 @@ FOUND = (
         "eco/core/claims.py",
         "        or _removed(view, memory, policy)\n",
         "",
-        "tests/sim/test_removed_members.py::test_a_voter_survives_that_has_not_heard_of_the_removal",
+        "tests/sim/test_removed_members.py::test_a_voter_survives_that_has_not_heard_of_the_removal[False]",
     ),
     mutant(
         "found: a removed voter is awaited although a snapshot has all it has",
@@ -1435,5 +1435,12 @@ FOUND = (
         "snapshot.voters != () and ",
         "",
         "tests/sim/test_removed_members.py::test_a_final_snapshot_of_before_does_not_end_the_wait",
+    ),
+    mutant(
+        "found: any order gives up a removed voter that is present",
+        "eco/core/claims.py",
+        "    there = silent or",
+        "    there = (silent and not view.orders) or",
+        "tests/sim/test_removed_members.py::test_a_voter_survives_that_has_not_heard_of_the_removal[True]",
     ),
 )

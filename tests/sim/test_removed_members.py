@@ -75,7 +75,10 @@ def test_its_volume_is_mounted_late() -> None:
     told("abc", story, loses=True)
 
 
-def test_a_voter_survives_that_has_not_heard_of_the_removal() -> None:
+@pytest.mark.parametrize("ordered", [False, True])
+def test_a_voter_survives_that_has_not_heard_of_the_removal(*, ordered: bool) -> None:
+    """An order that names others does not give up one that is present."""
+
     async def story(stage: Stage) -> None:
         await stage.for_seconds(10)
         lags, leaves, *_ = followers(stage)
@@ -89,8 +92,12 @@ def test_a_voter_survives_that_has_not_heard_of_the_removal() -> None:
 
         leaves.lose_power()
         stage.later(300, leaves.power_on)
-        destroy(stage, set("abcde") - {lags.name, leaves.name})
+        destroy(stage, lost := set("abcde") - {lags.name, leaves.name})
         files.starved = False
+        if ordered:
+            leaves.presence = Presence.PRESENT
+            await stage.for_seconds(30)
+            await recover(stage, lags.name, min(lost))
 
         await kept(stage, leaves.volume)
 
@@ -185,3 +192,18 @@ def test_the_disk_that_has_left_one_voter_alone_keeps_no_later_voters_from_start
         await stage.until(healthy("ade"), WELL, "well")
 
     told("abc", story)
+
+
+def test_the_order_that_is_asked_for_gives_up_one_that_has_left_and_is_still_listed() -> None:
+    async def story(stage: Stage) -> None:
+        leaves = await scaled_in(stage)
+        leaves.presence = Presence.PRESENT
+        await stage.for_seconds(60)
+        assert "awaiting c, which was removed" in stage.scene()
+        assert "eco recover --lost c" in stage.scene()
+
+        await recover(stage, "a", "c")
+
+        await stage.until(founded(2), WELL, "recovered")
+
+    told("abc", story, loses=True)
