@@ -1168,7 +1168,7 @@ FOUND = (
         "eco/core/stopping.py",
         "leave_patience and not detained(view):",
         "leave_patience and not indispensable(view):",
-        "tests/sim/test_ordinary_life.py::test_who_stays_for_the_others_takes_part_in_their_recovery",
+        "tests/sim/test_ordinary_life.py::test_a_leaver_serves_on_while_the_store_is_away_and_is_removed_after_that",
     ),
     mutant(
         "found: a founder before its swap counts as frozen",

@@ -42,6 +42,7 @@ TRACES = (
                 "for voters in (base, *(r.voters for r in self.pending)) if voters)",
                 "for voters in (base,) if voters)",
             ),
+            Edit(CLAIMS, "        or _removed(view, memory, policy)\n", ""),  # it would take today's voters for removed
             *TRUSTED,
         ),
         (

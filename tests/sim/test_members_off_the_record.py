@@ -184,6 +184,7 @@ def test_who_was_removed_is_awaited_until_most_of_those_who_stay_hold_what_it_ha
 
         await stage.for_seconds(WELL)
         assert f"awaiting {leaves.name}" in stage.scene()
+        assert "which was removed" not in stage.scene(), "it counts as a voter, listed or not"
         leaves.power_on()
         await stage.until(founded(2), WELL, "recovered")
         assert stage.judge.charters[2].by == leaves.name
