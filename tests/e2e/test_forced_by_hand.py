@@ -185,9 +185,12 @@ def test_a_forced_copy_from_before_members_were_replaced_takes_nothing_over(
 ) -> None:
     fleet = backed_up(new_fleet(extra=PATIENT))
     a, _, c = fleet.nodes.values()
-    power_off([a])
-    shutil.copytree(a.data / "member", a.home / "copy")
-    revive([a])
+    power_off(fleet.nodes.values())  # a leader that the forced etcd calls might end it
+    shutil.copytree(a.data / "member", a.home / "own")
+    force(a, 100)
+    (a.data / "member").rename(a.home / "copy")
+    (a.home / "own").rename(a.data / "member")
+    revive(fleet.nodes.values())
     for name in replaced:
         fleet.healthy(WELL)
         destroy([fleet[name]])
@@ -198,7 +201,6 @@ def test_a_forced_copy_from_before_members_were_replaced_takes_nothing_over(
     write(c, "theirs", 30)
     a.wipe_member()
     (a.home / "copy").rename(a.data / "member")
-    force(a, 100)
 
     revive([a])
 
