@@ -226,8 +226,8 @@ def _follows(view: View, snapshot: Snapshot, member: Id) -> bool:
 def _is_away(view: View, former: Voter) -> bool:
     """Its instance is listed, and nothing is known of its disk. Who stays and reports has begun anew, on any disk.
     An order can only name who is present: any gives up who is being taken away."""
-    said, settled = view.presence(former.name), {name for order in view.orders for name, _ in order.lost}
-    silent = said is Presence.PRESENT and former.name not in {view.o.me, *view.reports, *settled}
+    said = view.presence(former.name)
+    silent = said is Presence.PRESENT and former.name not in {view.o.me, *view.reports, *view.named_lost}
     there = silent or (said is Presence.LEAVING and not view.orders)
     return there and view.evidence(former) is Evidence.UNKNOWN and not view.deleted(former)
 

@@ -58,7 +58,8 @@ def outvoted(view: View, memory: Memory, policy: Policy) -> str:
 
 def _most_lack(view: View, voters: tuple[Voter, ...], committed: int) -> bool:
     """Whether a majority tells of logs that lack something: some were set back then, whatever the records say."""
-    return sum(v.member_id in view.short_of(committed) for v in voters) >= majority(len(voters))
+    short = view.short_of(committed)
+    return sum(v.member_id in short for v in voters) >= majority(len(voters))
 
 
 def ever_committed(view: View, memory: Memory) -> int:

@@ -190,7 +190,7 @@ def void(view: View) -> Burn | None:
     """An order ends with the outage that it was given for. Left open it would count voters as lost in the next one."""
     if not view.orders:
         return None
-    names = sorted({name for order in view.orders for name, _ in order.lost})
+    names = sorted(view.named_lost)
     said = f" that {listed(names)} will not come back" if names else ""
     return Burn(view.next_number, f"a quorum serves: the order{said} for number {view.next_number} is void, burn it")
 

@@ -268,10 +268,9 @@ def _outdated(view: View, memory: Memory) -> str:
     """A peer has told of a newer generation, and is silent or may lack its volume, while the store fails or has lost
     that charter."""
     telling = {name for name, report in view.reports.items() if report.holding is not Holding.LATE}
-    named = {name for order in view.orders for name, _ in order.lost}
     for s in memory.cautions.offered:
         listed_ = view.group is None or view.presence(s.holder) is Presence.PRESENT
-        given_up = s.holder in named or (view.orders != () and not listed_)
+        given_up = s.holder in view.named_lost or (view.orders != () and not listed_)
         newer = s.registry_id == view.my_registry != "" and s.generation > view.newest > 0
         if newer and s.holder not in telling and not given_up:
             word = f"eco recover {f'--lost {s.holder}' if listed_ else '--yes'}"

@@ -382,6 +382,11 @@ class View:
             tuple(order for order in self.registry.orders if order.number == self.next_number) if self.registry else ()
         )
 
+    @cached_property
+    def named_lost(self) -> frozenset[str]:
+        """The nodes that those orders call lost, whichever data set they are about."""
+        return frozenset(name for order in self.orders for name, _ in order.lost)
+
     @property
     def may_begin_empty(self) -> bool:
         """Whether that is an operator's last word. Who accepts a loss with a snapshot accepts what came after it."""
