@@ -44,6 +44,9 @@ DEADLINE = 3.0
 KEPT = 1.0
 """Seconds for which a connection waits for another request."""
 
+FAREWELL = 1e-9
+"""Seconds for the server's last word on a connection that is given up as its handshake ends: we wait for none."""
+
 WATCH = 300
 """Seconds after which the server ends a watch, so that the next has a new token."""
 
@@ -245,7 +248,9 @@ class _Connection:
         try:
             if self._writer is None:
                 trusted = _trust(self._api.account / "ca.crt")
-                self._reader, self._writer = await asyncio.open_connection(host, port, ssl=trusted)
+                self._reader, self._writer = await asyncio.open_connection(
+                    host, port, ssl=trusted, ssl_shutdown_timeout=FAREWELL
+                )
             request = h11.Request(method=method, target=target, headers=list(headers.items()))
             for event in (request, *((h11.Data(data=body),) if body else ()), h11.EndOfMessage()):
                 self._writer.write(self._h11.send(event) or b"")

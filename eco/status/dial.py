@@ -23,6 +23,10 @@ CHUNK = 4096
 ATTEMPT = 0.3
 """Seconds for each but the last of a name's addresses to accept."""
 
+FAREWELL = 1e-9
+"""Seconds for the other side's last word of TLS: none. asyncio asks for it when a call is given up just as its handshake
+ends, and nobody holds that connection to abort it."""
+
 CLEAR_TEXT = {"WRONG_VERSION_NUMBER", "HTTP_REQUEST"}
 """What OpenSSL calls the other side's clear text, as a client and as a server."""
 
@@ -63,7 +67,9 @@ async def first_to_accept(
     for n, address in enumerate(candidates, 1):
         try:
             async with asyncio.timeout(ATTEMPT if n < len(candidates) else None):
-                return await asyncio.open_connection(address, port, limit=CHUNK, ssl=ssl, server_hostname=name)
+                return await asyncio.open_connection(
+                    address, port, limit=CHUNK, ssl=ssl, server_hostname=name, ssl_shutdown_timeout=ssl and FAREWELL
+                )
         except OSError as fault:
             faults.append(fault)
     raise next((fault for fault in faults if not isinstance(fault, ConnectionRefusedError)), faults[-1])

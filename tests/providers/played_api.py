@@ -9,6 +9,7 @@ from __future__ import annotations
 import json
 import queue
 import ssl
+import subprocess
 import threading
 from dataclasses import dataclass, field
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
@@ -172,3 +173,12 @@ class PlayedServer:
     def __exit__(self, *_: object) -> None:
         self._server.shutdown()
         self._server.server_close()
+
+
+def account(place: Path) -> Path:
+    """Give `place` a token, and the server's key and certificate, which is its own authority."""
+    words = ["req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-subj", "/CN=api"]
+    words += ["-addext", "subjectAltName=IP:127.0.0.1", "-keyout", str(place / "key"), "-out", str(place / "ca.crt")]
+    subprocess.run(["openssl", *words], check=True, capture_output=True)
+    (place / "token").write_text("first\n")
+    return place

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import asyncio
-import subprocess
 from contextlib import suppress
 from functools import partial
 from pathlib import Path
@@ -15,7 +14,7 @@ from eco.core.model import Presence
 from eco.errors import Refused, Unavailable
 from providers.kube_api import Api, Expired
 from providers.kubernetes import StatefulSet
-from tests.providers.played_api import CLAIMS, PlayedApi, PlayedServer, claim
+from tests.providers.played_api import CLAIMS, PlayedApi, PlayedServer, account, claim
 from tests.support import group_when, wait_until
 
 if TYPE_CHECKING:
@@ -29,13 +28,7 @@ until = partial(group_when, deadline=PATIENCE)
 
 @pytest.fixture(scope="module")
 def pair(tmp_path_factory: pytest.TempPathFactory) -> Path:
-    """A directory with the server's certificate, which is its own authority."""
-    place = tmp_path_factory.mktemp("pair")
-    words = ["req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-subj", "/CN=api"]
-    words += ["-addext", "subjectAltName=IP:127.0.0.1", "-keyout", str(place / "key"), "-out", str(place / "ca.crt")]
-    subprocess.run(["openssl", *words], check=True, capture_output=True)
-    (place / "token").write_text("first\n")
-    return place
+    return account(tmp_path_factory.mktemp("pair"))
 
 
 @pytest.fixture
