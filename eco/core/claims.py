@@ -69,7 +69,7 @@ def obstacle_to_source(view: View, memory: Memory, policy: Policy) -> str:
         or _sign_of_life(view, memory, policy)
         or _earlier(view)
         or _unread(view, memory)
-        or _forked(view)
+        or _forced_beside(view)
         or _rolled_back(view)
         or _forgotten(view, memory)
         or _ownerless(view)
@@ -203,7 +203,7 @@ def _removed(view: View, memory: Memory, policy: Policy) -> str:
     return f"awaiting {listed(names)}, {doubt}; or go on without: eco recover {way_out}"
 
 
-def _forked(view: View) -> str:
+def _forced_beside(view: View) -> str:
     """Forced data may hold writes of its own, however far what is left of the others goes."""
     source, forced = best(view), [s.holder for s in data_sets(view) if is_forced(view, s)]
     if not forced or view.orders or source is None or is_forced(view, source):

@@ -1418,7 +1418,7 @@ FOUND = (
     mutant(
         "found: a snapshot takes the place of forced data unasked",
         "eco/core/claims.py",
-        "        or _forked(view)\n",
+        "        or _forced_beside(view)\n",
         "",
         "tests/core/test_forced_data.py::test_no_snapshot_takes_its_place_unasked",
     ),

@@ -68,6 +68,30 @@ def test_when_all_claims_are_lost_the_cluster_comes_back_from_its_last_snapshot(
     assert told["object"]["code"] == HTTPStatus.GONE, "who followed the changes has to begin anew"
 
 
+def test_the_kept_claim_of_a_pod_that_has_left_holds_up_no_recovery_once_a_snapshot_follows(release: Release) -> None:
+    release.healthy(3)
+    etcdctl(release, "put", "smaller/kept", "1")
+    release.scale(2)
+    release.healthy(2)
+    eventually(lambda: saved_voters(release) == 2, 180, "a snapshot follows the removal", pause=2.0)
+    founded = len(release.charters())
+
+    release.lose(0, 1)
+
+    eventually(lambda: len(release.charters()) > founded, 300, "they found", explain=release.picture, pause=1.0)
+    release.healthy(2)
+    assert release.get("pvc", f"data-{pod(2)}")["status"]["phase"] == "Bound"
+    release.scale(3)
+    release.healthy(3)
+    assert etcdctl(release, "get", "smaller/", "--prefix", "--keys-only").split() == ["smaller/kept"]
+
+
+def saved_voters(release: Release) -> int:
+    """How many the newest snapshot names."""
+    newest = f"cat $(find {STORE} -path '*/snapshots/*.json' | xargs ls -t | head -1)"
+    return len(json.loads(release.kubectl("exec", pod(0), "-c", "eco", "--", "sh", "-ec", newest))["voters"])
+
+
 def etcdctl(release: Release, *words: str) -> str:
     """As a person, in a member's pod, with a certificate of his own."""
     papers = "--cacert /tmp/ca.crt --cert /tmp/person.crt --key /tmp/person.key"

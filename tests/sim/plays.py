@@ -93,7 +93,7 @@ class Plays(Chaos):
         if stage.over:
             return
         for name, machine in stage.machines.items():
-            if machine.lives and all(stage.network.both(name, other) for other in stage.machines):
+            if machine.lives and self.is_itself(machine) and all(stage.network.both(name, m) for m in stage.machines):
                 self.heard[name] = now
         for cluster in stage.clusters.values():
             known = self.members.setdefault(cluster.id, [])
@@ -104,6 +104,13 @@ class Plays(Chaos):
             self.images.append((now, disks, dict(stage.store.objects)))
         self.forget()
         stage.later(1.0, self.watch)
+
+    def is_itself(self, machine: Machine) -> bool:
+        """With another's data it is as good as silent: `available` goes on without that log (decision 44)."""
+        files = machine.volume.files
+        cluster = self.stage.clusters.get(files.cluster) if files is not None else None
+        member = cluster.members.get(files.member) if files is not None and cluster is not None else None
+        return member is None or member.name in {"", machine.name}
 
     def image(self, age: float) -> tuple[dict[str, Volume], dict[str, bytes]]:
         """The disks and the store as they were so long ago, or the first ones."""
