@@ -265,7 +265,7 @@ class Backups:
         newest = self._newest(view)
         if newest is not None and self._is_suspect(newest):
             return Take("the members' data differed after the newest was taken")
-        if newest is not None and is_outgrown(newest, status, _voters(view), self._now(), view.rosters):
+        if newest is not None and is_outgrown(newest, status, _voters(view), self._now(), view.dropped):
             return Take("the voters have changed since the newest")
         checked = self._checked_at(newest)
         return choose(newest, status, checked=checked, now=self._now(), after=self._after)
@@ -350,6 +350,7 @@ class Backups:
             etcd_version=version,
             members=tuple(sorted(members)),
             voters=_voters(view) if view.serving else (),
+            dropped=view.dropped,
             unsure=unsure,
             progress=lambda came: self._progress(came, size),
         )

@@ -10,7 +10,6 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from eco.core.instants import instant
 from eco.core.model import Holding, Medium, Presence
 from eco.core.quorum import majority
 from eco.core.seeding import excused, listed, unwatched_word
@@ -36,7 +35,7 @@ from eco.core.view import Evidence, View
 
 if TYPE_CHECKING:
     from eco.core.decision import Memory
-    from eco.core.model import Id, Snapshot, Voter
+    from eco.core.model import Voter
     from eco.core.policy import Policy
 
 UNLISTED = "it answers, and the provider does not list it: bring it back into the group"
@@ -168,8 +167,7 @@ def _unheard(view: View, memory: Memory, policy: Policy) -> str:
     """A listed instance that does not report may hold a learner's log: it is given some time. One that was seen to be
     a learner is awaited as a voter is, unless the frozen logs prove that it has nothing more."""
     silent, waited = strangers(view), leaderless(view, memory)
-    leaving = {name for name, said in view.listing.items() if said is Presence.LEAVING and not view.orders}
-    unheard = {*silent, *leaving} - {view.o.me, *view.reports}
+    unheard = {*silent, *_leavers(view)} - {view.o.me, *view.reports}
     learners = [name for name in memory.cautions.last_learners if name in unheard]
     if learners and _may_gain(view, memory, policy):
         order = f"--lost {learners[0]}" if learners[0] in silent else "--yes"
@@ -179,6 +177,12 @@ def _unheard(view: View, memory: Memory, policy: Policy) -> str:
     if not silent or left <= 0:
         return ""
     return _forgotten(view, memory) or f"awaiting {listed(silent)}, which may hold data, for {left:.0f} s more"
+
+
+def _leavers(view: View) -> set[str]:
+    """Who is being taken away, and silent. An order cannot name them: any gives them up."""
+    leaving = {name for name, said in view.listing.items() if said is Presence.LEAVING and not view.orders}
+    return leaving - {view.o.me, *view.reports}
 
 
 def _may_gain(view: View, memory: Memory, policy: Policy) -> bool:
@@ -192,10 +196,12 @@ def _removed(view: View, memory: Memory, policy: Policy) -> str:
     archive = archive_of(view)
     if archive is None or not _may_gain(view, memory, policy):
         return ""
-    applied = {*view.dropped, *(member for report in view.reports.values() for member in report.dropped)}
+    told = (view.dropped, *(r.dropped for r in view.reports.values()), *(s.dropped for s in archive.snapshots))
+    applied = {member for members in told for member in members}
     former = (v for i, v in view.recorded.items() if view.replaced(i) and i not in applied)
-    unsaved = (v for v in former if not any(_follows(view, s, v.member_id) for s in archive.snapshots))
-    names = sorted({v.name for v in unsaved if _is_away(view, v)})
+    source = best(view)
+    earlier = source is not None and source.generation < view.newest  # whom that one has removed is not known here
+    names = sorted({v.name for v in former if _is_away(view, v)} | (_leavers(view) if earlier else set()))
     if not names:
         return ""
     doubt = "which was removed, and whose disk may hold more than is here: start it on that disk"
@@ -214,21 +220,15 @@ def _forced_beside(view: View) -> str:
     return f"{either}: eco recover --yes goes on with the forced data; for the other, move the forced data away"
 
 
-def _follows(view: View, snapshot: Snapshot, member: Id) -> bool:
-    """Whether it is of after this member's removal. Clocks tell only of one that has come and gone since. A final
-    snapshot names no voters, and may be of a member that was behind."""
-    named = (r for r in view.rosters if any(v.member_id == member for v in r.voters))
-    since = any((instant(r.at) or 0.0) >= (instant(snapshot.taken_at) or 0.0) for r in named)
-    without = snapshot.voters != () and member not in snapshot.voters
-    return snapshot.generation == view.newest and without and not since
-
-
 def _is_away(view: View, former: Voter) -> bool:
-    """Its instance is listed, and nothing is known of its disk. Who stays and reports has begun anew, on any disk.
-    An order can only name who is present: any gives up who is being taken away."""
-    said = view.presence(former.name)
-    silent = said is Presence.PRESENT and former.name not in {view.o.me, *view.reports, *view.named_lost}
-    there = silent or (said is Presence.LEAVING and not view.orders)
+    """Its instance is listed, and nothing is known of its disk. Who stays has begun anew once it reports as a voter
+    or with data. An order can only name who is present: any gives up who is being taken away."""
+    said, report = view.presence(former.name), view.reports.get(former.name)
+    holding = view.holding if former.name == view.o.me else report.holding if report is not None else None
+    votes = any(v.name == former.name for voters in view.voter_sets for v in voters)
+    anew = holding is not None and (votes or holding.is_something)
+    stays = said is Presence.PRESENT and not anew and former.name not in view.named_lost
+    there = stays or (said is Presence.LEAVING and not view.orders)
     return there and view.evidence(former) is Evidence.UNKNOWN and not view.deleted(former)
 
 

@@ -32,7 +32,7 @@ from eco.core.agreement import doubted
 from eco.core.instants import instant
 
 if TYPE_CHECKING:
-    from eco.core.model import Id, MemberStatus, Report, Roster, Snapshot
+    from eco.core.model import Id, MemberStatus, Report, Snapshot
     from eco.core.view import View
 
 SKEW = 300.0
@@ -143,14 +143,13 @@ def choose(
 
 
 def is_outgrown(
-    newest: Snapshot, status: MemberStatus, voters: Collection[Id], now: float, rosters: Sequence[Roster] = ()
+    newest: Snapshot, status: MemberStatus, voters: Collection[Id], now: float, dropped: Collection[Id] = ()
 ) -> bool:
-    """Whether one is due at `now` as the voters may have changed since; `rosters` tell of who has come and gone again.
+    """Whether one is due at `now` as the voters have changed since; `dropped` tells also of who has come and gone.
     Never where it would not become the newest: it would be due again and again."""
     taken = instant(newest.taken_at) or 0.0
     behind = newest.term <= status.term and not reaches(newest, status.term, status.applied_index)
-    between = ({v.member_id for v in r.voters} for r in rosters if taken < (instant(r.at) or 0.0) <= now)
-    changed = any(each != set(newest.voters) for each in (set(voters), *between))
+    changed = set(voters) != set(newest.voters) or not set(dropped) <= set(newest.dropped)
     return behind and changed and abs(now - taken) >= SPACING
 
 

@@ -643,8 +643,13 @@ class View:
 
     @property
     def dropped(self) -> tuple[Id, ...]:
-        """The former voters on record whose removal my database has applied: it has all that they were sent."""
-        return tuple(i for i in self.disk.removed if self.replaced(i)) if self.disk is not None else ()
+        """The former voters on record whose removal my database has applied: it has all that they were sent. One that
+        the newest roster names may have come since my etcd listed its members."""
+        applied = set(self.disk.removed if self.disk is not None else ())
+        if self.serving and self.mine is not None:
+            applied |= self.recorded.keys() - {member.id for member in self.mine.members}
+        staying = {voter.member_id for voters in self.voter_sets[-1:] for voter in voters}
+        return tuple(sorted(applied & self.recorded.keys() - staying))
 
     def _aside(self, voter: Voter) -> bool:
         """Whether its own node has set this very data set aside: it takes part in nothing any more, and its log is

@@ -389,6 +389,15 @@ class Cluster:
                 self.full.add(files.member)
             self.apply_members(files)
 
+    def flushed(self, process: Process) -> Entry | None:
+        """What its snapshot holds: where it is led, all that it has of what is committed, on its disk yet or not."""
+        files = process.files
+        if files.log is None or files.applied is None or self.led(process) is None:
+            return files.applied
+        if files.log.holds(self.committed):
+            return self.committed
+        return files.log if self.committed.holds(files.log) else files.applied
+
     def apply_members(self, files: Files) -> None:
         """Who votes, and who was removed: a member that ends over its own removal has applied that, too."""
         files.voters = {i: m.peer_urls for i, m in self.members.items() if not m.is_learner}

@@ -277,7 +277,7 @@ class StageEtcd(Port):
     async def snapshot(self, urls: Sequence[str]) -> AsyncGenerator[bytes]:
         """As `EtcdApi.snapshot`."""
         cluster, process = await self._answering(urls)
-        applied = process.files.applied
+        applied = cluster.flushed(process)
         if applied is None:
             raise Unavailable("there is nothing to stream yet")
         await self._travel()

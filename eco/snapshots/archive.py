@@ -179,6 +179,7 @@ class Archive:
         etcd_version: str,
         members: tuple[str, ...],
         voters: tuple[Id, ...] = (),
+        dropped: tuple[Id, ...] = (),
         unsure: int = 0,
         progress: Callable[[int], None],
     ) -> Snapshot:
@@ -195,6 +196,7 @@ class Archive:
             etcd_version=etcd_version,
             members=members,
             voters=voters,
+            dropped=dropped,
             unsure=unsure,
             seal=seal,
         )

@@ -24,8 +24,8 @@ ATTEMPT = 0.3
 """Seconds for each but the last of a name's addresses to accept."""
 
 FAREWELL = 1e-9
-"""Seconds for the other side's last word of TLS: none. asyncio asks for it when a call is given up just as its handshake
-ends, and nobody holds that connection to abort it."""
+"""Seconds for the other side's last word of TLS: none. asyncio asks for it when a call is given up just as its
+handshake ends, and nobody holds that connection to abort it."""
 
 CLEAR_TEXT = {"WRONG_VERSION_NUMBER", "HTTP_REQUEST"}
 """What OpenSSL calls the other side's clear text, as a client and as a server."""

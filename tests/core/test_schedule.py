@@ -75,6 +75,8 @@ def test_one_is_due_for_other_voters_once_the_newest_is_a_minute_old() -> None:
     assert is_outgrown(newest, status(101), ("a", "b"), NOW), "who has left takes its disk along"
     assert not is_outgrown(newest, status(101), ("a", "b", "c"), NOW)
     assert is_outgrown(snapshot(60), status(101), ("a",), NOW), "it does not tell its voters"
+    assert is_outgrown(newest, status(101), ("a", "b", "c"), NOW, ("d",)), "it has come and gone"
+    assert not is_outgrown(replace(newest, dropped=("d", "e")), status(101), ("a", "b", "c"), NOW, ("d",))
 
 
 @pytest.mark.parametrize(("term", "index"), [(1, 101), (1, 500), (2, 50)])

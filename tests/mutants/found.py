@@ -1061,7 +1061,7 @@ FOUND = (
     mutant(
         "found: a learner that is taken away is not awaited",
         "eco/core/claims.py",
-        "{*silent, *leaving}",
+        "{*silent, *_leavers(view)}",
         "{*silent}",
         "tests/sim/test_members_off_the_record.py::test_a_learner_that_reboots_is_awaited_where_the_logs_prove_nothing",
     ),
@@ -1103,8 +1103,8 @@ FOUND = (
     mutant(
         "found: who has come and gone makes no snapshot due",
         "eco/core/schedule.py",
-        "(set(voters), *between)",
-        "(set(voters),)",
+        " or not set(dropped) <= set(newest.dropped)",
+        "",
         "tests/sim/test_ordinary_life.py::test_a_snapshot_follows_a_voter_that_has_come_and_gone",
     ),
     mutant(
@@ -1383,8 +1383,8 @@ FOUND = (
     mutant(
         "found: a removed voter is awaited although a snapshot has all it has",
         "eco/core/claims.py",
-        "return snapshot.generation == view.newest and without",
-        "return False and without",
+        ", *(s.dropped for s in archive.snapshots)",
+        "",
         "tests/sim/test_removed_members.py::test_it_is_not_awaited_once_a_snapshot_holds_all_that_it_does",
     ),
     mutant(
@@ -1430,17 +1430,32 @@ FOUND = (
         "tests/sim/test_removed_members.py::test_the_disk_that_has_left_one_voter_alone_keeps_no_later_voters_from_starting",
     ),
     mutant(
-        "found: a final snapshot is taken to follow every removal",
+        "found: a snapshot that does not name a voter is taken to follow its removal",
         "eco/core/claims.py",
-        "snapshot.voters != () and ",
-        "",
+        "(s.dropped for s in",
+        "(view.recorded.keys() - set(s.voters) for s in",
         "tests/sim/test_removed_members.py::test_a_final_snapshot_of_before_does_not_end_the_wait",
+        "tests/sim/test_removed_members.py::test_a_snapshot_of_before_its_promotion_does_not_end_the_wait[600-3]",
     ),
     mutant(
         "found: any order gives up a removed voter that is present",
         "eco/core/claims.py",
-        "    there = silent or",
-        "    there = (silent and not view.orders) or",
+        "    there = stays or",
+        "    there = (stays and not view.orders) or",
         "tests/sim/test_removed_members.py::test_a_voter_survives_that_has_not_heard_of_the_removal[True]",
+    ),
+    mutant(
+        "found: a removed voter that reports has begun anew, on any disk",
+        "eco/core/claims.py",
+        " and (votes or holding.is_something)",
+        "",
+        "tests/sim/test_removed_members.py::test_scaled_up_again_it_is_awaited_until_its_volume_is_mounted_or_given_up[True]",
+    ),
+    mutant(
+        "found: whom an earlier generation has removed is forgotten",
+        "eco/core/claims.py",
+        "_leavers(view) if earlier else set()",
+        "set()",
+        "tests/sim/test_removed_members.py::test_it_is_awaited_when_the_next_generation_is_lost_before_its_first_snapshot[Presence.LEAVING]",
     ),
 )

@@ -8,7 +8,19 @@ import pytest
 
 from eco.core.model import Presence
 from eco.sim.stage import healthy
-from tests.sim.stories import AVAILABLE, WELL, destroy, followers, founded, generations, mount_late, serving, told, wipe
+from tests.sim.stories import (
+    AVAILABLE,
+    INSTANT,
+    WELL,
+    destroy,
+    followers,
+    founded,
+    generations,
+    mount_late,
+    serving,
+    told,
+    wipe,
+)
 from tests.sim.test_restored_stores import recover
 
 if TYPE_CHECKING:
@@ -49,13 +61,13 @@ def test_what_its_disk_holds_is_kept(name: str) -> None:
     told("abc" if name == "c" else "ab", story, loses=True)
 
 
-async def kept(stage: Stage, volume: Volume) -> None:
-    """The next generation has every acknowledged write that lies on this volume."""
+async def kept(stage: Stage, volume: Volume, number: int = 2) -> None:
+    """That generation has every acknowledged write that lies on this volume."""
     held = {write for _, log in stage.judge.logs("", volume) for write in log.writes()} & set(stage.judge.ledger)
-    await stage.until(founded(2), WELL, "recovered")
+    await stage.until(founded(number), WELL, "recovered")
 
     assert held
-    assert not held - stage.clusters[stage.judge.charters[2].cluster_id].committed.writes()
+    assert not held - stage.clusters[stage.judge.charters[number].cluster_id].committed.writes()
 
 
 def test_its_volume_is_mounted_late() -> None:
@@ -205,5 +217,71 @@ def test_the_order_that_is_asked_for_gives_up_one_that_has_left_and_is_still_lis
         await recover(stage, "a", "c")
 
         await stage.until(founded(2), WELL, "recovered")
+
+    told("abc", story, loses=True)
+
+
+@pytest.mark.parametrize(("stays", "after"), [(600, 3), (25, 900)])
+def test_a_snapshot_of_before_its_promotion_does_not_end_the_wait(stays: int, after: int) -> None:
+    """That does not name it as a voter either, and may be younger than every roster that does."""
+
+    async def story(stage: Stage) -> None:
+        await stage.for_seconds(100)
+        stage.provider.desired, d = 4, stage.add("d")
+        d.start_agent()
+        await stage.until(healthy("abcd"), WELL, "grown")
+        await stage.for_seconds(stays)
+        stage.provider.desired, d.presence = 3, Presence.LEAVING
+        await stage.until(healthy("abc"), WELL, "removed")
+        d.lose_power()
+        await stage.for_seconds(after)
+
+        for name in "abc":
+            wipe(stage.machines[name])
+        stage.later(300, d.power_on)
+
+        await kept(stage, d.volume)
+
+    told("abc", story, loses=True)
+
+
+@pytest.mark.parametrize("mounted", [True, False])
+def test_scaled_up_again_it_is_awaited_until_its_volume_is_mounted_or_given_up(*, mounted: bool) -> None:
+    async def story(stage: Stage) -> None:
+        c = await scaled_in(stage)
+        await stage.for_seconds(100)
+        stage.provider.desired, c.presence = 3, Presence.PRESENT
+        right = mount_late(c)
+        await stage.for_seconds(100)
+        assert generations(stage) == [1]
+        assert "eco recover --lost c" in stage.scene()
+
+        if mounted:
+            c.remount(right)
+            await kept(stage, right)
+        else:
+            await recover(stage, "a", "c")
+            await stage.until(founded(2), WELL, "recovered")
+
+    told("abc", story, loses=True)
+
+
+@pytest.mark.parametrize("presence", [Presence.LEAVING, Presence.PRESENT])
+def test_it_is_awaited_when_the_next_generation_is_lost_before_its_first_snapshot(presence: Presence) -> None:
+    async def story(stage: Stage) -> None:
+        await stage.for_seconds(20)
+        a, b, c = (stage.machines[name] for name in "abc")
+        stage.provider.desired, c.presence = 2, Presence.LEAVING
+        await stage.until(healthy("ab"), WELL, "removed")
+        c.lose_power()
+        c.presence = presence
+        await stage.for_seconds(3)
+
+        wipe(b)
+        await stage.until(founded(2), WELL, "recovered from a", every=INSTANT)
+        wipe(a)
+        stage.later(300, c.power_on)
+
+        await kept(stage, c.volume, 3)
 
     told("abc", story, loses=True)
