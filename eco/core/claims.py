@@ -52,6 +52,14 @@ def obstacle_to_claim(view: View, memory: Memory, policy: Policy) -> str:
     return obstacle_to_source(view, memory, policy) or _too_soon(view, memory, policy) or _too_often(view, memory)
 
 
+def unready(view: View, founder: str) -> str:
+    """The clause that says why that node founds nothing although it is its turn; else ""."""
+    report = view.reports.get(founder)
+    if view.presence(founder) is None:
+        return UNLISTED
+    return "it is paused: say `eco resume` there" if report is not None and report.paused else ""
+
+
 def obstacle_to_source(view: View, memory: Memory, policy: Policy) -> str:
     """What keeps me from knowing the best that is left. A claim takes more: the time in which a leader may turn up."""
     if view.registry is None or view.group is None or view.disk is None:

@@ -299,7 +299,7 @@ def _too_old(view: View) -> str:
 
 def _unreachable(view: View) -> str:
     """A joiner's etcd ends unless it finds a member at the peer URL that it was given, which may be about to change."""
-    if len(view.voters) != 1 or view.instance_at(view.voters[0].peer_urls) is not None:
+    if not view.stranded:
         return ""
     instance = view.instance_of(view.voters[0])
     report = view.reports.get(instance.name) if instance is not None else None

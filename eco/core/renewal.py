@@ -108,7 +108,7 @@ def obstacle(view: View, memory: Memory, policy: Policy) -> str:
     if view.charter is None or view.mine is None or view.charter.cluster_id != view.mine.mine.cluster_id:
         return "the registry names this cluster"
     leaves = any(reason_to_leave(view, member) for member in view.voters)
-    if leaves or view.pending or view.orders or len(view.voters) != view.group.desired:
+    if leaves or view.pending or view.orders or (len(view.voters) != view.group.desired and not view.stranded):
         return "the cluster has the members that it shall have"
     if view.learners:
         return f"{listed([view.name_of(m) for m in view.learners])} has caught up"

@@ -17,7 +17,7 @@ from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
 
-from eco.core.claims import UNLISTED, electing, obstacle_to_claim, obstacle_to_source
+from eco.core.claims import electing, obstacle_to_claim, obstacle_to_source, unready
 from eco.core.instants import instant
 from eco.core.model import (
     MEMBER,
@@ -204,7 +204,7 @@ def claim(view: View, memory: Memory, policy: Policy) -> Step:
     why = breach(view) or "an operator asked for it"
     turn = _turn(view, source)
     if turn != view.o.me:
-        but = f"; {UNLISTED}" if view.presence(turn) is None else ""
+        but = f"; {hindered}" if (hindered := unready(view, turn)) else ""
         return Hold(f"{why}; {turn} founds generation {view.next_number} from {described(source)}{but}")
     step = make_ready(view, source, why, bump=not complete(view, memory) or isinstance(source, Snapshot))
     return _borrowing(view, step, memory, policy) if isinstance(step, Restore) else step

@@ -245,7 +245,8 @@ def _one_of_several(view: View, memory: Memory, policy: Policy) -> str:
     if others:
         way_out = f"keep that of one node, and on every other one stop eco and {BEGIN_ANEW}"
         return f"my data is a cluster of its own, and {listed(sorted(others))} holds another: {way_out}"
-    silent, left = strangers(view), policy.gather_patience - leaderless(view, memory)
+    silent = strangers(view) if view.group else sorted(view.o.peers.keys() - {view.o.me, *view.reports})
+    left = policy.gather_patience - leaderless(view, memory)
     if not silent or left <= 0:
         return ""
     return f"awaiting {listed(silent)}, which may hold another cluster, for {left:.0f} s more"

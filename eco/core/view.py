@@ -1198,6 +1198,11 @@ class View:
                 return instance
         return None
 
+    @property
+    def stranded(self) -> bool:
+        """The only voter has a peer URL that is no listed instance's: nobody can join before that is changed."""
+        return len(self.voters) == 1 and self.instance_at(self.voters[0].peer_urls) is None
+
     def name_of(self, member: Member) -> str:
         """What to call a member: its instance's name, its record's, its own, else its id."""
         instance = self.instance_of(member)

@@ -51,8 +51,8 @@ if TYPE_CHECKING:
 _MINOR = rb"3\.([1-9]\d?)\.\d"
 _DECIDED = re.compile(rb"(?:\xa2\x51.\n.|\n/0/version\x22.)" + _MINOR, re.DOTALL)
 """An entry by which members decide on their cluster's version: `ClusterVersionSetRequest`, and what 3.5 writes."""
-_HEAD = 1 << 16
-"""Bytes of a log in which that is done: it comes right after the members' names."""
+_STEP, _OVERLAP = 1 << 20, 32
+"""Bytes of a log that are searched for it at a time, and twice, lest one be cut in two."""
 
 _logger = logging.getLogger(__name__)
 
@@ -287,12 +287,17 @@ async def _control(fault: Corrupt, database: Database, member: Path, into: Path,
 
     Raises `Unavailable`.
     """
-    oldest = await in_thread("reading the version", _written_by, database, member / "wal")
-    if oldest is not None and not oldest <= binaries.version.minor <= oldest + 1:
-        raise Unavailable(
-            f"etcd 3.{oldest} or 3.{oldest + 1} is needed for this data, and {binaries.etcd} is "
-            f"{binaries.version}: {fault}"
-        )
+    if versions := await in_thread("reading the version", _written_by, database, member / "wal"):
+        (oldest, newest), minor = versions, binaries.version.minor
+        able = range(max(oldest, newest), max(oldest + 1, newest) + 1)
+        if minor not in able:
+            needed = " or ".join(f"3.{each}" for each in able)
+            raise Unavailable(
+                f"etcd {needed} is needed for this data, and {binaries.etcd} is {binaries.version}: {fault}"
+            )
+        if minor > oldest + 1:
+            way_out = "to go on without that log, stop eco there and move the data directory away"
+            raise Unavailable(f"a log of etcd 3.{newest} does not fit a database of 3.{oldest} ({fault}); {way_out}")
     home = into / "control"
     await in_thread("clearing", Durable().clear, "extract.control", home)
     try:
@@ -354,16 +359,23 @@ def _check_history(member: Path, spare: Path, told: Database) -> None:
         raise Corrupt(f"the log does not go on from {spare.name}: it lacks entry {told.term}/{told.consistent_index}")
 
 
-def _written_by(database: Database, log: Path) -> int | None:
-    """The minor version of the etcd that a database belongs to; the next one can read it, too.
+def _written_by(database: Database, log: Path) -> tuple[int, int] | None:
+    """The minor versions of the etcd that a database belongs to, which the next one can read, too, and of the one that
+    its log ends with. In a cluster's first moments only the log tells; None where nothing does."""
+    with explained(log):
+        decided = [minor for segment in wal.segments_if_any(log) for minor in _decided(segment)]
+    versions = [*map(int, re.findall(_MINOR, database.cluster_version.encode())), *decided[:1], *decided[-1:]]
+    return (versions[0], versions[-1]) if versions else None
 
-    In a cluster's first moments only the head of its log tells; None where nothing does.
-    """
-    if match := re.match(_MINOR, database.cluster_version.encode()):
-        return int(match[1])
-    with explained(log), wal.segments(log)[0].open("rb") as segment:
-        decided = _DECIDED.findall(segment.read(_HEAD))
-    return int(decided[-1]) if decided else None
+
+def _decided(segment: Path) -> list[int]:
+    """The minor versions that members have decided on in it, in order."""
+    found, rest = list[int](), b""
+    with segment.open("rb") as file:
+        while chunk := file.read(_STEP):
+            found += map(int, _DECIDED.findall(rest + chunk))
+            rest = chunk[-_OVERLAP:]
+    return found
 
 
 def _told(db: Path, how: How, log: wal.Log, kept: int, faults: Iterable[str] = ()) -> Extracted:

@@ -59,7 +59,8 @@ _GLIMPSE = 24
 _WHOLE_ROOT = (ALARM, META)
 _FIRST_OF_META = (CONFIGURATION, INDEX)
 _MEMBER_ID = re.compile(rb"[0-9a-f]{1,16}")
-_MEMBER = b'{"id":'
+_MEMBER = (b'{"id":', b"removed")
+"""How the values begin in the buckets of the members, and of those that were removed."""
 _MEMBER_OF_ALARM, _LONGEST_ALARM = b"\x08", 13
 
 

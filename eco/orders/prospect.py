@@ -117,8 +117,8 @@ def _obstacle(view: View, source: DataSet | Snapshot | None, policy: Policy) -> 
     obstacle = claims.obstacle_to_claim(view, _remembered(view), policy)
     if obstacle or source is None:
         return obstacle or survivors.no_source(view)
-    if isinstance(source, DataSet) and view.presence(source.holder) is None:
-        return f"{source.holder} holds the best data; {claims.UNLISTED}"
+    if isinstance(source, DataSet) and (hindered := claims.unready(view, source.holder)):
+        return f"{source.holder} holds the best data; {hindered}"
     holder = view.reports.get(source.holder) if isinstance(source, DataSet) else None
     return f"{holder.name} holds the best data, and has trouble: {holder.unable}" if holder and holder.unable else ""
 

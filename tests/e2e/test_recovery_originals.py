@@ -14,12 +14,13 @@ from tests.e2e.patience import eventually
 from tests.e2e.plain import PlainEtcd, ports_of
 from tests.e2e.processes import etcd_binary
 from tests.e2e.recovery import power_off, revive
+from tests.e2e.test_access import Secure
 
 if TYPE_CHECKING:
     from collections.abc import Callable
     from pathlib import Path
 
-    from tests.e2e.harness import Fleet
+    from tests.e2e.harness import Fleet, Node
 
 pytestmark = pytest.mark.long
 
@@ -71,21 +72,32 @@ def test_backups_of_the_original_that_are_all_corrupt_are_no_reason_to_begin_emp
     assert fleet.charters() == []
 
 
+def stocked(fleet: Fleet, place: Path) -> Path:
+    """A backup with 20 keys in its store."""
+    etcd = PlainEtcd("old", fleet.fresh_address(), place / "old")
+    etcd.start()
+    etcd.wait()
+    back_up(etcd, fleet.store, 20)
+    etcd.end()
+    (backup,) = fleet.store.glob("*.backup")
+    return backup
+
+
+def restoring(node: Node, *further: str) -> list[str]:
+    """The command, but for the directory."""
+    eco = [sys.executable, "-P", "-m", "eco.cli"]
+    return [*eco, "snapshot", "restore", "--newest", "--config", str(node.config), *further, "--to"]
+
+
 @pytest.mark.parametrize("tool", ["eco", "etcdutl"])
 def test_a_backup_that_is_restored_on_every_node_makes_one_cluster(
     new_fleet: Callable[..., Fleet], tmp_path: Path, tool: str
 ) -> None:
     fleet = new_fleet()
-    etcd = PlainEtcd("old", fleet.fresh_address(), tmp_path / "old")
-    etcd.start()
-    etcd.wait()
-    back_up(etcd, fleet.store, 20)
-    etcd.end()
+    backup = stocked(fleet, tmp_path)
     a, *others = nodes = list(fleet.nodes.values())
-    (backup,) = fleet.store.glob("*.backup")
     for node in nodes:
-        ours = [sys.executable, "-P", "-m", "eco.cli", "snapshot", "restore", "--newest", "--config", str(node.config)]
-        ours += ["--name", node.name, "--peer-url", node.url(2380), "--to"]
+        ours = restoring(node, "--name", node.name, "--peer-url", node.url(2380))
         theirs = [str(etcd_binary().with_name("etcdutl")), "snapshot", "restore", str(backup), "--data-dir"]
         subprocess.run([*(ours if tool == "eco" else theirs), str(node.data)], check=True, capture_output=True)
 
@@ -98,3 +110,40 @@ def test_a_backup_that_is_restored_on_every_node_makes_one_cluster(
     revive(others)
     fleet.healthy(2 * BIRTH)
     assert len(a.etcd.everything("original/")) == 20
+
+
+def test_restored_nodes_await_each_other_also_while_the_provider_is_away(
+    new_fleet: Callable[..., Fleet], tmp_path: Path
+) -> None:
+    fleet = new_fleet()
+    stocked(fleet, tmp_path)
+    a, b, _ = nodes = list(fleet.nodes.values())
+    for node in nodes:
+        command = restoring(node, "--name", node.name, "--peer-url", node.url(2380))
+        subprocess.run([*command, str(node.data)], check=True, capture_output=True)
+    fleet.start()
+    eventually(lambda: all("keep that of one node" in node.because for node in nodes), BIRTH, "all say what to do")
+    power_off(nodes)
+    for node in nodes:
+        fleet.group.lose(node.name)
+
+    revive([a])
+    a.explains("which may hold another cluster", BIRTH)
+    revive([b])
+
+    eventually(lambda: all("keep that of one node" in node.because for node in (a, b)), BIRTH, "both say what to do")
+    assert not any(node.etcd_pid() for node in nodes)
+
+
+def test_a_node_that_was_restored_without_its_peer_url_is_joined_with_tls(
+    new_fleet: Callable[..., Fleet], tmp_path: Path
+) -> None:
+    """Its etcd has to be started anew before anybody can reach it."""
+    fleet = new_fleet(kind=Secure)
+    stocked(fleet, tmp_path)
+    subprocess.run([*restoring(fleet["a"]), str(fleet["a"].data)], check=True, capture_output=True)
+
+    fleet.start()
+
+    fleet.healthy(2 * BIRTH)
+    assert len(fleet["c"].etcd.everything("original/")) == 20

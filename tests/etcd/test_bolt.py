@@ -759,6 +759,19 @@ async def test_a_member_list_that_outgrew_the_root_page_is_read(lone: Server, bi
     assert sorted(told.members[0].client_urls) == long
 
 
+async def test_hundreds_of_removed_members_are_read(lone: Server, binaries: install.Binaries) -> None:
+    """From the 26th on their bucket has a page of its own, and later a branch."""
+    async with hand(lone, binaries) as etcd:
+        for count in range(1, 301):
+            request = messages.MemberAddRequest(peerURLs=[f"http://127.0.0.1:{count}"], isLearner=True)
+            added = await etcd.members.MemberAdd(request)
+            await etcd.members.MemberRemove(messages.MemberRemoveRequest(ID=added.member.ID))
+            if count in {30, 300}:
+                told = agreed(await etcd.saved(lone.directory.parent / "snapshot"), lone.directory.parent / "db")
+
+                assert len(told.removed) == count
+
+
 async def test_no_damage_of_a_real_database_does_more_than_be_refused(
     lone: Server, binaries: install.Binaries, tmp_path: Path
 ) -> None:

@@ -16,12 +16,13 @@ from msgspec.structs import replace
 
 from eco.core.model import Data
 from eco.errors import Corrupt, Unavailable
-from eco.etcd import bolt, install, leash, pids, replay, tail, wal
+from eco.etcd import bolt, install, leash, marks, pids, replay, tail, wal
 from eco.etcd.extract import Extracted, How, _told, _Work, extract, fullest
 from eco.etcd.holdings import Holdings
 from eco.etcd.leashed import leashed
 from eco.etcd.marks import _mark
 from tests.etcd import bench
+from tests.etcd.bench import VERSIONS
 from tests.etcd.servers import Server, serving, until
 from tests.etcd.stored import SECONDS, Pair, fingerprint, leader_first
 from tests.etcd.test_wal import fields
@@ -834,7 +835,7 @@ async def test_no_entry_is_dropped_because_etcd_is_of_another_version(each: Benc
     member = leader.directory / "member"
     assert (bolt.read(member / "snap" / "db").cluster_version != "") == (said_by == "the database")
     minor = each.binaries.version.minor
-    for version in bench.VERSIONS:
+    for version in VERSIONS:
         home = install.cache() / version
         if not home.exists():
             pytest.skip(f"etcd {version} is not installed: make etcd ETCD_VERSIONS={version}")
@@ -844,6 +845,39 @@ async def test_no_entry_is_dropped_because_etcd_is_of_another_version(each: Benc
         else:
             with pytest.raises(Unavailable, match=rf"3\.{minor} or 3\.{minor + 1} is needed"):
                 await each.extract(member)
+
+
+async def test_no_log_is_given_up_because_it_goes_on_to_a_newer_etcd_than_its_spare_can_be_run_with(
+    bench: Bench,
+) -> None:
+    """Two upgrades have come since the snapshot."""
+    try:
+        oldest, middle, newest = (install.find(str(install.cache() / version)) for version in sorted(VERSIONS))
+    except Unavailable:
+        pytest.skip("not every etcd is installed: make test")
+    (server,) = bench.cluster(1)
+    spare = None
+    for binaries in (oldest, middle, newest):
+        server.etcd = binaries.etcd
+        if binaries is newest:
+            marks.leave_v2_behind(server.directory / "member")
+        async with serving((server,), bench.client):
+            await bench.stored.put(server, str(binaries.version))
+            await wait_until(partial(has_decided, server, binaries), SECONDS, "the cluster is of that version")
+            spare = spare or await bench.saved(server)
+
+    bench.binaries = middle
+    with pytest.raises(Unavailable, match=r"etcd 3\.7 is needed"):
+        await bench.extract(server.directory / "member", spare=spare)
+    bench.binaries = newest
+    assert (await bench.extract(server.directory / "member", spare=spare)).how is How.WHOLE
+
+
+def has_decided(server: Server, binaries: install.Binaries) -> bool:
+    with suppress(Corrupt):
+        version = bolt.read(server.directory / "member" / "snap" / "db").cluster_version
+        return version == f"3.{binaries.version.minor}.0"
+    return False
 
 
 async def test_a_program_that_is_not_there_is_named(bench: Bench) -> None:

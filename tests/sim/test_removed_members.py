@@ -5,8 +5,12 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 import pytest
+from msgspec.structs import replace
 
 from eco.core.model import Presence
+from eco.core.policy import Policy
+from eco.core.sight import Known
+from eco.orders.prospect import prospect
 from eco.sim.stage import healthy
 from tests.sim.stories import (
     AVAILABLE,
@@ -21,7 +25,7 @@ from tests.sim.stories import (
     told,
     wipe,
 )
-from tests.sim.test_restored_stores import recover
+from tests.sim.test_restored_stores import looked, recover
 
 if TYPE_CHECKING:
     from eco.sim.disk import Volume
@@ -283,5 +287,28 @@ def test_it_is_awaited_when_the_next_generation_is_lost_before_its_first_snapsho
         stage.later(300, c.power_on)
 
         await kept(stage, c.volume, 3)
+
+    told("abc", story, loses=True)
+
+
+def test_one_that_is_paused_and_holds_the_best_data_is_said_to_be_in_the_way() -> None:
+    async def story(stage: Stage) -> None:
+        await stage.for_seconds(20)
+        c, stage.provider.desired = stage.machines["c"], 2
+        c.presence = Presence.LEAVING
+        await stage.until(healthy("ab"), WELL, "removed")
+        await stage.for_seconds(5)
+        c.set_paused(paused=True)
+        for name in "ab":
+            wipe(stage.machines[name])
+        await stage.for_seconds(100)
+
+        assert generations(stage) == [1]
+        assert "it is paused: say `eco resume` there" in stage.scene()
+        seen = replace(await looked(stage, "a"), probes=dict.fromkeys("ab", Known(value=False)))
+        assert "it is paused" in prospect(seen, Policy()).obstacle
+
+        c.set_paused(paused=False)
+        await kept(stage, c.volume)
 
     told("abc", story, loses=True)
