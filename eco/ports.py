@@ -109,7 +109,10 @@ class Store(Protocol):
         """The object's bytes (at most 1 MiB; `Corrupt` beyond), or None when there is none."""
 
     async def list(self, prefix: str) -> tuple[str, ...]:
-        """Every key below `prefix` (which ends in `/`, or is ""), sorted, all pages."""
+        """Every key below `prefix` (which ends in `/`, or is ""), sorted, all pages.
+
+        In `<cluster>/`, where that has `charters/`, all but the first hundreds below `snapshots/` may be left out.
+        """
 
     async def replace(self, key: str, data: bytes) -> None:
         """Create or overwrite, atomically. Used by the `alive` beat, to lock what lay open, and to bring an

@@ -187,10 +187,23 @@ class S3Store:
         """As `eco.ports.Store.list`; objects whose name is not a key are passed over."""
         at = self._at(folder(prefix))
         there = await self._written(at) if prefix.endswith(_SNAPSHOTS) else ()
-        there = there or [name async for name, _ in self._listed(at)]
-        if prefix.count("/") == 1 and not any(name.startswith(f"{prefix}{_CHARTERS}") for name in there):
-            there = [*there, *await self._written(f"{at}{_SNAPSHOTS}")]
+        if not there and prefix.count("/") == 1:
+            there = await self._of_cluster(prefix)
+        else:
+            there = there or [name async for name, _ in self._listed(at)]
         return tuple(sorted({name for name in there if is_key(name)}))
+
+    async def _of_cluster(self, folder: str) -> Sequence[str]:
+        """A cluster's folder is listed at every look. Beside charters some of its snapshots tell enough."""
+        at, there, lived, kept = self._at(folder), [], False, 0
+        async with aclosing(self._listed(at)) as listed:
+            async for name, _ in listed:
+                there.append(name)
+                lived |= name.startswith(f"{folder}{_CHARTERS}")
+                kept += name.startswith(f"{folder}{_SNAPSHOTS}")
+                if lived and kept >= self.page // 2:
+                    return [*there, *[name async for name, _ in self._listed(at, StartAfter=f"{at}{_SNAPSHOTS}~")]]
+        return there if lived else [*there, *await self._written(f"{at}{_SNAPSHOTS}")]
 
     async def replace(self, key: str, data: bytes) -> None:
         """As `eco.ports.Store.replace`."""
@@ -388,7 +401,7 @@ class S3Store:
         self._first |= {key: found["VersionId"] for key, found in first.items() if not found["IsLatest"]}
         return [key.removeprefix(self._bucket.prefix) for key in ours]
 
-    async def _listed(self, prefix: str, **how: str) -> AsyncIterator[tuple[str, int]]:
+    async def _listed(self, prefix: str, **how: str) -> AsyncGenerator[tuple[str, int]]:
         """Names below our own prefix, and sizes, page after page."""
         further: dict[str, str] = {}
         while True:

@@ -50,7 +50,7 @@ def places(instance: Instance) -> tuple[str, int, int, int]:
 
 
 def struck_off(registry: Sight[RegistryView], group: Sight[Group]) -> tuple[Instance, ...]:
-    """The newest generation's voters that a person took off the list. An etcd that answers there may serve on."""
+    """Those who may still be voters, and whom a person took off the list. An etcd that answers there may serve on."""
     if isinstance(registry, Unknown) or isinstance(group, Unknown) or not group.value.operated:
         return ()
     return _unlisted(registry.value, group.value)
@@ -61,19 +61,17 @@ def omitted(registry: Sight[RegistryView], group: Sight[Group]) -> tuple[Instanc
     a person's, and an agent that answers there may hold what nobody else does."""
     if isinstance(registry, Unknown) or isinstance(group, Unknown):
         return ()
-    rosters = registry.value.rosters
-    confirmed = [roster.seq for roster in rosters if roster.confirmed]
-    voters = {voter.name for roster in rosters if confirmed and roster.seq >= confirmed[-1] for voter in roster.voters}
     gone = () if group.value.operated else group.value.gone
-    homes = (home for home in _unlisted(registry.value, group.value) if home.name not in gone)
-    return tuple(home for home in homes if home.name in voters or not confirmed)
+    return tuple(home for home in _unlisted(registry.value, group.value) if home.name not in gone)
 
 
 def _unlisted(registry: RegistryView, group: Group) -> tuple[Instance, ...]:
-    """The newest generation's voters that are not listed, at the addresses that the registry names; without those that
+    """Those who may still be voters and are not listed, at the addresses that the registry names; without those that
     somebody else has now."""
     founders = next((charter.founders for charter in reversed(registry.charters) if charter.founders), ())
-    voters = [*founders, *(voter for roster in registry.rosters for voter in roster.voters)]
+    sets = [founders, *(roster.voters for roster in registry.rosters)]
+    settled = max((at for at, roster in enumerate(registry.rosters, 1) if roster.confirmed), default=0)
+    voters = [voter for voters in sets[settled:] for voter in voters]
     listed, taken = {each.name for each in group.instances}, {authority(each) for each in group.instances}
     was = {
         voter.name: _home(voter.name, voter.peer_urls, group.instances[0])

@@ -85,6 +85,8 @@ LAST_DOUBT = 10.0
 """Seconds that a stop spends on reading one back."""
 LOOK = 60.0
 """Seconds that a listing of the store may take."""
+GLANCE = 10.0
+"""Those that the final snapshot waits for one, which could only tell that it is needless."""
 TOLD = 1.0
 """Seconds between two wake-ups of the loop that show how far a snapshot is."""
 
@@ -437,7 +439,11 @@ class Backups:
     async def _left(self, view: View, left: _AtRest, applied: int, *, anyway: bool = False) -> str:
         """Store a database that holds anything new, or `anyway`. What it holds beyond the entry `applied` is not known
         to be committed."""
-        await self._list()
+        try:
+            async with asyncio.timeout(GLANCE):
+                await self._list()
+        except TimeoutError:
+            anyway = True
         newest, head = self._newest(view), left.head
         if not head.consistent_index:  # as one of a newer generation it would outrank all that there is
             return "etcd has applied nothing: the leader's database had not come yet"

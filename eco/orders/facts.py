@@ -20,7 +20,9 @@ if TYPE_CHECKING:
 T = TypeVar("T")
 
 DEADLINE = 20.0
-"""Seconds for the registry and for the list of snapshots: a person waits, and a slow store is still one."""
+"""Seconds for an answer: a person waits, and a slow one is still one."""
+READING = 180.0
+"""Those for the registry and for the manifests, of which an old cluster has thousands. Each request has its own."""
 PEER_DEADLINE = 3.0
 NOBODY = ""
 """The name of who looks: no node has it."""
@@ -31,8 +33,8 @@ async def ask(  # noqa: PLR0913, PLR0917 -- each is asked
 ) -> Observation:
     """What the store and the agents tell."""
     registered, archived, reports = await asyncio.gather(
-        sight(registry.look(), DEADLINE),
-        sight(restorable(archive), DEADLINE),
+        sight(registry.look(), READING),
+        sight(restorable(archive), READING),
         asyncio.gather(*(sight(peers.ask(each, urgent=False), PEER_DEADLINE + 1) for each in listed)),
     )
     unlisted = address.omitted(registered, group)

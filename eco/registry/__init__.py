@@ -60,6 +60,8 @@ R = TypeVar("R", bound=Record)
 
 DEADLINE = 5.0
 """Seconds that one question to the store may take."""
+READERS = 32
+"""Records that are read at once: of thousands the last would spend their time in the store's queue."""
 AWAY = 90.0
 """Seconds without an answer after which nothing that was read counts: the store may have been restored from a copy."""
 
@@ -112,6 +114,7 @@ class Registry:
         self._wall = wall
         self._drawn = drawn
         self._deadline = deadline
+        self._readers = asyncio.Semaphore(READERS)
         self._known: dict[str, Record] = {}
         self._recognised: frozenset[str] = frozenset()
         self._foreign: bool | None = None
@@ -526,7 +529,8 @@ class Registry:
         return record
 
     async def _read(self, kind: type[R], where: str) -> R | None:
-        raw = await self._ask(self._store.read(self._at(where)))
+        async with self._readers:
+            raw = await self._ask(self._store.read(self._at(where)))
         if raw is None:
             return None
         record = parse(kind, raw, f"the registry's {where}")

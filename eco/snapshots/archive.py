@@ -46,6 +46,9 @@ log = logging.getLogger(__name__)
 READERS = 8
 """Manifests that are read at once."""
 
+GLANCE = 5.0
+"""Seconds that a snapshot waits for the list of the others. A bucket with the versions of thousands takes a minute."""
+
 ORPHANED = timedelta(days=1)
 """How old data without manifest has to be, by its name, to be nobody's work in progress."""
 
@@ -200,7 +203,7 @@ class Archive:
             unsure=unsure,
             seal=seal,
         )
-        at, taken = self._now(), await self._list()
+        at, taken = self._now(), await self._taken()
         snapshot = Snapshot("", 0, 0)
 
         def key() -> str:
@@ -213,6 +216,13 @@ class Archive:
                 raise Unavailable(f"{snapshot.key} was taken at the very same time; the next one has another name")
         await self._describe(snapshot)
         return snapshot
+
+    async def _taken(self) -> frozenset[str]:
+        """The names that are not free. No snapshot waits long for them: the store itself refuses one that is taken."""
+        with suppress(TimeoutError):
+            async with asyncio.timeout(GLANCE):
+                return await self._list()
+        return frozenset(self._known)
 
     async def holds(self, snapshot: Snapshot) -> bool:
         """As `eco.ports.Archive.holds`. What has not passed to its end has no name."""

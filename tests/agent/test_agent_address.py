@@ -148,3 +148,4 @@ def test_of_those_that_a_provider_omits_only_who_may_still_vote_is_asked() -> No
     assert [(each.address, each.status_port) for each in asked] == [("d", 9), ("e", 9)]
     by_a_person = omitted(registry, Known(Group(listed, 1, gone=("c",), operated=True)))
     assert [each.name for each in by_a_person] == ["c", "d", "e"]
+    assert struck_off(registry, Known(Group(listed, 1, operated=True))) == by_a_person, "years leave hundreds like b"

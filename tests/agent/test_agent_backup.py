@@ -792,6 +792,21 @@ async def test_a_final_one_that_holds_nothing_new_is_left_out(stage: Stage) -> N
     assert await stage.taken() == [41]
 
 
+async def test_a_final_one_does_not_wait_for_a_list_that_has_no_end(
+    stage: Stage, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """As that of a bucket with the versions of thousands that were deleted."""
+    await stage.turn()
+
+    with monkeypatch.context() as slow:
+        slow.setattr(stage.store, "list", lambda _: asyncio.Future())
+        for glance in ("eco.agent.backup.GLANCE", "eco.snapshots.archive.GLANCE"):
+            slow.setattr(glance, 0.01)
+        await asyncio.wait_for(stage.backups.final(stage.look(), left(stage, 77, 77)), 30)
+
+    assert (await stage.taken())[:2] == [41, 77]
+
+
 async def test_a_final_one_is_not_left_out_for_one_that_is_rotten(stage: Stage) -> None:
     await stage.turn()
     await rot(stage)

@@ -673,8 +673,8 @@ FOUND = (
     mutant(
         "found: who was taken off a written list is not asked",
         "eco/agent/address.py",
-        "isinstance(group, Unknown):\n        return ()\n    rosters",
-        "isinstance(group, Unknown) or group.value.operated:\n        return ()\n    rosters",
+        "isinstance(group, Unknown):\n        return ()\n    gone",
+        "isinstance(group, Unknown) or group.value.operated:\n        return ()\n    gone",
         "tests/sim/test_unlisted_voters.py::test_a_survivor_that_answers_is_not_given_up_for_being_taken_off_a_written_list",
     ),
     mutant(

@@ -74,12 +74,13 @@ def test_the_kept_claim_of_a_pod_that_has_left_holds_up_no_recovery_once_a_snaps
     release.scale(2)
     release.healthy(2)
     eventually(lambda: dropped(release), 180, "a snapshot follows the removal", pause=2.0)
-    founded = len(release.charters())
+    founded, before = len(release.charters()), release.uids()
 
     release.lose(0, 1)
 
-    eventually(lambda: len(release.charters()) > founded, 300, "they found", explain=release.picture, pause=1.0)
-    release.healthy(2)
+    eventually(lambda: all(release.uids().get(pod(n)) != before[pod(n)] for n in range(2)), 60, "they are other pods")
+    release.healthy(2, 300)
+    assert len(release.charters()) == founded + 1
     assert release.get("pvc", f"data-{pod(2)}")["status"]["phase"] == "Bound"
     release.scale(3)
     release.healthy(3)

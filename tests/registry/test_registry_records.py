@@ -155,6 +155,27 @@ class Counting(MemoryStore):
         return await super().originals()
 
 
+class Queueing(MemoryStore):
+    """Who waits there behind fifty others is too late."""
+
+    waiting = 0
+
+    async def read(self, key: str) -> bytes | None:
+        self.waiting += 1
+        await asyncio.sleep(0)
+        if self.waiting > 50:
+            raise Unavailable("no answer in time")
+        self.waiting -= 1
+        return await super().read(key)
+
+
+async def test_a_thousand_rosters_are_read_at_one_look() -> None:
+    store = Queueing()
+    store.objects = holding(OWNER, FOUNDED, *(replace(ROSTER, seq=seq) for seq in range(1, 1001))).objects
+
+    assert len((await registry(store).look()).rosters) == 1000
+
+
 async def test_a_quiet_look_costs_one_listing_and_one_read() -> None:
     store = Counting()
     confirmation = Confirmation(1, 1, "r1", "a", "t")

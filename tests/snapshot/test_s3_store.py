@@ -283,6 +283,18 @@ class S3UnderFaults:
         assert not await store.upload(parts(body("late", 3 * PART)), lambda: "key")
         assert await whole_bucket(place, server) == ({".conditional", "key"}, 0)
 
+    async def test_a_look_at_the_records_does_not_page_through_all_snapshots(self, store: Store) -> None:
+        snapshots = [f"k/snapshots/1/{number:02}" for number in range(3 * PatientStore.page)]
+        later = ["k/snapshots0", *(f"k/tls/{number:02}" for number in range(PatientStore.page + 1))]
+        for key in (*snapshots, *later):
+            assert await store.create(key, b"")
+        assert await store.list("k/") == (*snapshots, *later), "a birth goes by all of them"
+
+        assert await store.create("k/charters/1", b"")
+
+        assert await store.list("k/") == ("k/charters/1", *snapshots[: PatientStore.page // 2], *later)
+        assert await store.list("k/snapshots/") == tuple(snapshots)
+
     async def test_a_snapshot_is_what_we_wrote_whoever_deletes_or_overwrites_it(
         self, versions: Place, store: Store, server: Server
     ) -> None:
