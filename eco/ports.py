@@ -241,7 +241,6 @@ class Archive(Protocol):
         etcd_version: str,
         members: tuple[str, ...],
         voters: tuple[Id, ...] = (),
-        dropped: tuple[Id, ...] = (),
         unsure: int = 0,
         progress: Callable[[int], None],
     ) -> Snapshot:

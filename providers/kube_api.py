@@ -44,7 +44,7 @@ DEADLINE = 3.0
 KEPT = 1.0
 """Seconds for which a connection waits for another request."""
 
-FAREWELL = 1e-9
+TLS_SHUTDOWN = 1e-9
 """Seconds for the server's last word on a connection that is given up as its handshake ends: we wait for none."""
 
 WATCH = 300
@@ -249,7 +249,7 @@ class _Connection:
             if self._writer is None:
                 trusted = _trust(self._api.account / "ca.crt")
                 self._reader, self._writer = await asyncio.open_connection(
-                    host, port, ssl=trusted, ssl_shutdown_timeout=FAREWELL
+                    host, port, ssl=trusted, ssl_shutdown_timeout=TLS_SHUTDOWN
                 )
             request = h11.Request(method=method, target=target, headers=list(headers.items()))
             for event in (request, *((h11.Data(data=body),) if body else ()), h11.EndOfMessage()):

@@ -86,7 +86,7 @@ LAST_DOUBT = 10.0
 LOOK = 60.0
 """Seconds that a listing of the store may take."""
 GLANCE = 10.0
-"""Those that the final snapshot waits for one, which could only tell that it is needless."""
+"""Seconds that the final snapshot waits for a listing, which could only tell that it is needless."""
 TOLD = 1.0
 """Seconds between two wake-ups of the loop that show how far a snapshot is."""
 
@@ -126,6 +126,8 @@ class Backups:
         self._after = rhythm(self.schedule, self.world.cluster)
         self._listed: ArchiveView | None = None
         self._listed_at, self._whole_at = 0.0, -inf
+        self._outlived: set[Id] = set()
+        """Who had gone before my last snapshot: another would not tell of their removal, if that one does not."""
         self._stocked, self._emptied = False, False
         self._checked: tuple[str, float] | None = None
         self._begun: tuple[int, float] | None = None
@@ -267,7 +269,8 @@ class Backups:
         newest = self._newest(view)
         if newest is not None and self._is_suspect(newest):
             return Take("the members' data differed after the newest was taken")
-        if newest is not None and is_outgrown(newest, status, _voters(view), self._now(), view.dropped):
+        former = {voter.member_id for voter in view.former} - self._outlived
+        if newest is not None and is_outgrown(newest, status, _voters(view), self._now(), former):
             return Take("the voters have changed since the newest")
         checked = self._checked_at(newest)
         return choose(newest, status, checked=checked, now=self._now(), after=self._after)
@@ -318,6 +321,7 @@ class Backups:
         log.info("A snapshot is taken: %s.", said, extra={"event": "snapshot.done", "key": snapshot.key})
         self._taken, self._duration, self._doubted_at = self._taken + 1, seconds(), None
         self._whole_at = self.world.now()
+        self._outlived = {voter.member_id for voter in view.former} - {member.id for member in view.learners}
         self._recovered()
         await self._tidy()
         return SnapshotOutcome(said, snapshot=snapshot, seconds=round(seconds(), 3))
@@ -352,7 +356,6 @@ class Backups:
             etcd_version=version,
             members=tuple(sorted(members)),
             voters=_voters(view) if view.serving else (),
-            dropped=view.dropped,
             unsure=unsure,
             progress=lambda came: self._progress(came, size),
         )

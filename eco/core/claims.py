@@ -204,9 +204,9 @@ def _removed(view: View, memory: Memory, policy: Policy) -> str:
     archive = archive_of(view)
     if archive is None or not _may_gain(view, memory, policy):
         return ""
-    told = (view.dropped, *(r.dropped for r in view.reports.values()), *(s.dropped for s in archive.snapshots))
-    applied = {member for members in told for member in members}
-    former = (v for i, v in view.recorded.items() if view.replaced(i) and i not in applied)
+    applied = {*view.dropped, *(member for report in view.reports.values() for member in report.dropped)}
+    applied.update(*(s.removed for s in archive.snapshots if s.generation == view.newest and not s.unsure))
+    former = (v for v in view.former if v.member_id not in applied)
     source = best(view)
     earlier = source is not None and source.generation < view.newest  # whom that one has removed is not known here
     names = sorted({v.name for v in former if _is_away(view, v)} | (_leavers(view) if earlier else set()))

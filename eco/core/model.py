@@ -280,7 +280,7 @@ class Snapshot(Struct, frozen=True):
     it is not in the manifest. `consistent_index` and `term` are those of the last applied entry; sizes
     are bytes, hashes lower-case hex, `taken_at` wall-clock text (UTC, ISO 8601) for people and for retention.
     `members` are names, for people; `voters` are those who voted before it was taken, none where its member did not
-    serve: then its data may be much older than `taken_at`. `dropped`: the former voters whose removal it holds.
+    serve: then its data may be much older than `taken_at`. `removed`: the members whose removal it holds.
     The last `unsure` entries of a final snapshot were in a log, and not known to be committed.
     """
 
@@ -301,7 +301,7 @@ class Snapshot(Struct, frozen=True):
     etcd_version: str = ""
     members: tuple[str, ...] = ()
     voters: tuple[Id, ...] = ()
-    dropped: tuple[Id, ...] = ()
+    removed: tuple[Id, ...] = ()
     unsure: int = 0
     seal: Seal | None = None
 

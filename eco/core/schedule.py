@@ -143,13 +143,13 @@ def choose(
 
 
 def is_outgrown(
-    newest: Snapshot, status: MemberStatus, voters: Collection[Id], now: float, dropped: Collection[Id] = ()
+    newest: Snapshot, status: MemberStatus, voters: Collection[Id], now: float, former: Collection[Id] = ()
 ) -> bool:
-    """Whether one is due at `now` as the voters have changed since; `dropped` tells also of who has come and gone.
+    """Whether one is due at `now` as the voters have changed since; `former` ones tell also of who has come and gone.
     Never where it would not become the newest: it would be due again and again."""
     taken = instant(newest.taken_at) or 0.0
     behind = newest.term <= status.term and not reaches(newest, status.term, status.applied_index)
-    changed = set(voters) != set(newest.voters) or not set(dropped) <= set(newest.dropped)
+    changed = set(voters) != set(newest.voters) or not set(former) <= set(newest.removed)
     return behind and changed and abs(now - taken) >= SPACING
 
 

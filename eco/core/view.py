@@ -642,14 +642,15 @@ class View:
         return member in self.recorded and not any(v.member_id == member for voters in self.voter_sets for v in voters)
 
     @property
+    def former(self) -> tuple[Voter, ...]:
+        """Those who were voters of the newest generation, and are in no voter set that may be in force."""
+        current = {voter.member_id for voters in self.voter_sets for voter in voters}
+        return tuple(voter for member, voter in self.recorded.items() if member not in current)
+
+    @property
     def dropped(self) -> tuple[Id, ...]:
-        """The former voters on record whose removal my database has applied: it has all that they were sent. One that
-        the newest roster names may have come since my etcd listed its members."""
-        applied = set(self.disk.removed if self.disk is not None else ())
-        if self.serving and self.mine is not None:
-            applied |= self.recorded.keys() - {member.id for member in self.mine.members}
-        staying = {voter.member_id for voters in self.voter_sets[-1:] for voter in voters}
-        return tuple(sorted(applied & self.recorded.keys() - staying))
+        """The former voters on record whose removal my data holds: it has all that they were sent."""
+        return tuple(i for i in self.disk.removed if self.replaced(i)) if self.disk is not None else ()
 
     def _aside(self, voter: Voter) -> bool:
         """Whether its own node has set this very data set aside: it takes part in nothing any more, and its log is

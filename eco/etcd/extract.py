@@ -363,7 +363,8 @@ def _written_by(database: Database, log: Path) -> tuple[int, int] | None:
     """The minor versions of the etcd that a database belongs to, which the next one can read, too, and of the one that
     its log ends with. In a cluster's first moments only the log tells; None where nothing does."""
     with explained(log):
-        decided = [minor for segment in wal.segments_if_any(log) for minor in _decided(segment)]
+        needed = wal.segments_if_any(log, since=database.consistent_index)
+        decided = [minor for segment in needed for minor in _decided(segment)]
     versions = [*map(int, re.findall(_MINOR, database.cluster_version.encode())), *decided[:1], *decided[-1:]]
     return (versions[0], versions[-1]) if versions else None
 

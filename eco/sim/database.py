@@ -14,14 +14,17 @@ import zstandard
 _PAGE = 4096
 _LEAF, _META, _BUCKET = 2, 4, 1
 _ROOT, _PAGES, _NO_FREELIST = 2, 3, (1 << 64) - 1
+_REMOVED = 80
+"""Members whose removal has room on the page."""
 _MAGIC, _VERSION = 0xED0CDAED, 2
 
 
-def database(index: int, revision: int, term: int = 1, value: bytes = b"") -> bytes:
+def database(index: int, revision: int, term: int = 1, value: bytes = b"", removed: tuple[str, ...] = ()) -> bytes:
     """A database that has applied the log up to the entry `index` of `term`, and whose newest key is of `revision`."""
     buckets = [
         (b"key", _inline([(struct.pack(">qcq", revision, b"_", 0), value)])),
         (b"members", _inline([])),
+        (b"members_removed", _inline([(member.encode(), b"removed") for member in sorted(removed[-_REMOVED:])])),
         (b"meta", _inline([(b"consistent_index", struct.pack(">Q", index)), (b"term", struct.pack(">Q", term))])),
     ]
     pages = [*(_meta(number) for number in (0, 1)), _leaf([(name, value, _BUCKET) for name, value in buckets], _ROOT)]

@@ -54,6 +54,8 @@ class Entry:
     revision: int = 1
     base: frozenset[int] = frozenset()
     """What the snapshot below this first entry holds."""
+    removed: tuple[Id, ...] = ()
+    """The members that this log has removed."""
 
     @property
     def rank(self) -> tuple[int, int]:
@@ -68,9 +70,9 @@ class Entry:
             entry = entry.before
         return entry
 
-    def then(self, term: int, write: int = 0) -> Entry:
+    def then(self, term: int, write: int = 0, removes: tuple[Id, ...] = ()) -> Entry:
         """This log, and one entry more."""
-        return Entry(self, term, self.index + 1, write, self.revision + (write > 0))
+        return Entry(self, term, self.index + 1, write, self.revision + (write > 0), removed=self.removed + removes)
 
     def holds(self, other: Entry) -> bool:
         """Whether the other log is a beginning of this one."""
@@ -442,7 +444,7 @@ class Cluster:
             there = [i for i in rest if lead is not None and self.linked(lead, i)]
             if len(there) < majority(len(rest)):
                 raise Refused("etcdserver: re-configuration failed due to not enough started members")
-        self._agree()
+        self._agree(member)
         del self.members[member]
         self.removed += (member,)
         if self.leader == member:
@@ -467,12 +469,12 @@ class Cluster:
         process.files.log = lead.files.log
         self.leader = to
 
-    def _agree(self) -> None:
+    def _agree(self, *removed: Id) -> None:
         """A change of members is an entry: once it is made, a majority of those before it holds all that was before."""
         lead = self.leads()
         if lead is None or lead.files.log is None:
             return
-        log = lead.files.log = lead.files.log.then(self.term)
+        log = lead.files.log = lead.files.log.then(self.term, removes=removed)
         for i in self.members:
             process = self.up(i)
             if process is not None and process is not lead and self.linked(lead, i) and process.files.log is not None:

@@ -312,7 +312,7 @@ class Stage:
 
     def new_database(self, entry: Entry) -> bytes:
         """A true one, like no other, that has applied this log."""
-        content = database(entry.index, entry.revision, entry.term, str(len(self.entries)).encode())
+        content = database(entry.index, entry.revision, entry.term, str(len(self.entries)).encode(), entry.removed)
         self.entries[content] = entry
         return content
 

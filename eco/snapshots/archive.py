@@ -46,7 +46,7 @@ log = logging.getLogger(__name__)
 READERS = 8
 """Manifests that are read at once."""
 
-GLANCE = 5.0
+NAMING = 5.0
 """Seconds that a snapshot waits for the list of the others. A bucket with the versions of thousands takes a minute."""
 
 ORPHANED = timedelta(days=1)
@@ -182,7 +182,6 @@ class Archive:
         etcd_version: str,
         members: tuple[str, ...],
         voters: tuple[Id, ...] = (),
-        dropped: tuple[Id, ...] = (),
         unsure: int = 0,
         progress: Callable[[int], None],
     ) -> Snapshot:
@@ -199,7 +198,6 @@ class Archive:
             etcd_version=etcd_version,
             members=members,
             voters=voters,
-            dropped=dropped,
             unsure=unsure,
             seal=seal,
         )
@@ -220,7 +218,7 @@ class Archive:
     async def _taken(self) -> frozenset[str]:
         """The names that are not free. No snapshot waits long for them: the store itself refuses one that is taken."""
         with suppress(TimeoutError):
-            async with asyncio.timeout(GLANCE):
+            async with asyncio.timeout(NAMING):
                 return await self._list()
         return frozenset(self._known)
 

@@ -61,7 +61,7 @@ class Manifest(Struct, frozen=True):
     etcd_version: str
     members: tuple[str, ...]
     voters: tuple[str, ...] = ()
-    dropped: tuple[str, ...] = ()
+    removed: tuple[str, ...] = ()
     unsure: int = 0
     seal: Seal | None = None
 

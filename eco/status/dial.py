@@ -23,7 +23,7 @@ CHUNK = 4096
 ATTEMPT = 0.3
 """Seconds for each but the last of a name's addresses to accept."""
 
-FAREWELL = 1e-9
+TLS_SHUTDOWN = 1e-9
 """Seconds for the other side's last word of TLS: none. asyncio asks for it when a call is given up just as its
 handshake ends, and nobody holds that connection to abort it."""
 
@@ -68,7 +68,7 @@ async def first_to_accept(
         try:
             async with asyncio.timeout(ATTEMPT if n < len(candidates) else None):
                 return await asyncio.open_connection(
-                    address, port, limit=CHUNK, ssl=ssl, server_hostname=name, ssl_shutdown_timeout=ssl and FAREWELL
+                    address, port, limit=CHUNK, ssl=ssl, server_hostname=name, ssl_shutdown_timeout=ssl and TLS_SHUTDOWN
                 )
         except OSError as fault:
             faults.append(fault)

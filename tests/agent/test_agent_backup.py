@@ -800,8 +800,8 @@ async def test_a_final_one_does_not_wait_for_a_list_that_has_no_end(
 
     with monkeypatch.context() as slow:
         slow.setattr(stage.store, "list", lambda _: asyncio.Future())
-        for glance in ("eco.agent.backup.GLANCE", "eco.snapshots.archive.GLANCE"):
-            slow.setattr(glance, 0.01)
+        for patience in ("eco.agent.backup.GLANCE", "eco.snapshots.archive.NAMING"):
+            slow.setattr(patience, 0.01)
         await asyncio.wait_for(stage.backups.final(stage.look(), left(stage, 77, 77)), 30)
 
     assert (await stage.taken())[:2] == [41, 77]

@@ -76,7 +76,7 @@ def test_one_is_due_for_other_voters_once_the_newest_is_a_minute_old() -> None:
     assert not is_outgrown(newest, status(101), ("a", "b", "c"), NOW)
     assert is_outgrown(snapshot(60), status(101), ("a",), NOW), "it does not tell its voters"
     assert is_outgrown(newest, status(101), ("a", "b", "c"), NOW, ("d",)), "it has come and gone"
-    assert not is_outgrown(replace(newest, dropped=("d", "e")), status(101), ("a", "b", "c"), NOW, ("d",))
+    assert not is_outgrown(replace(newest, removed=("d", "e")), status(101), ("a", "b", "c"), NOW, ("d",))
 
 
 @pytest.mark.parametrize(("term", "index"), [(1, 101), (1, 500), (2, 50)])

@@ -1103,7 +1103,7 @@ FOUND = (
     mutant(
         "found: who has come and gone makes no snapshot due",
         "eco/core/schedule.py",
-        " or not set(dropped) <= set(newest.dropped)",
+        " or not set(former) <= set(newest.removed)",
         "",
         "tests/sim/test_ordinary_life.py::test_a_snapshot_follows_a_voter_that_has_come_and_gone",
     ),
@@ -1383,8 +1383,8 @@ FOUND = (
     mutant(
         "found: a removed voter is awaited although a snapshot has all it has",
         "eco/core/claims.py",
-        ", *(s.dropped for s in archive.snapshots)",
-        "",
+        "s.generation == view.newest and not s.unsure",
+        "False",
         "tests/sim/test_removed_members.py::test_it_is_not_awaited_once_a_snapshot_holds_all_that_it_does",
     ),
     mutant(
@@ -1432,10 +1432,9 @@ FOUND = (
     mutant(
         "found: a snapshot that does not name a voter is taken to follow its removal",
         "eco/core/claims.py",
-        "(s.dropped for s in",
+        "(s.removed for s in",
         "(view.recorded.keys() - set(s.voters) for s in",
         "tests/sim/test_removed_members.py::test_a_final_snapshot_of_before_does_not_end_the_wait",
-        "tests/sim/test_removed_members.py::test_a_snapshot_of_before_its_promotion_does_not_end_the_wait[600-3]",
     ),
     mutant(
         "found: any order gives up a removed voter that is present",
@@ -1457,5 +1456,12 @@ FOUND = (
         "_leavers(view) if earlier else set()",
         "set()",
         "tests/sim/test_removed_members.py::test_it_is_awaited_when_the_next_generation_is_lost_before_its_first_snapshot[Presence.LEAVING]",
+    ),
+    mutant(
+        "found: a removal in another generation's snapshot ends the wait",
+        "eco/core/claims.py",
+        "s.generation == view.newest and not s.unsure",
+        "not s.unsure",
+        "tests/sim/test_removed_members.py::test_its_removal_in_a_history_that_was_set_back_does_not_end_the_wait",
     ),
 )

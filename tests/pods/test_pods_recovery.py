@@ -73,7 +73,7 @@ def test_the_kept_claim_of_a_pod_that_has_left_holds_up_no_recovery_once_a_snaps
     etcdctl(release, "put", "smaller/kept", "1")
     release.scale(2)
     release.healthy(2)
-    eventually(lambda: dropped(release), 180, "a snapshot follows the removal", pause=2.0)
+    eventually(lambda: removed(release), 180, "a snapshot follows the removal", pause=2.0)
     founded, before = len(release.charters()), release.uids()
 
     release.lose(0, 1)
@@ -87,10 +87,10 @@ def test_the_kept_claim_of_a_pod_that_has_left_holds_up_no_recovery_once_a_snaps
     assert etcdctl(release, "get", "smaller/", "--prefix", "--keys-only").split() == ["smaller/kept"]
 
 
-def dropped(release: Release) -> list[str]:
+def removed(release: Release) -> list[str]:
     """The members whose removal the newest snapshot holds."""
     newest = f"cat $(ls -t {STORE}/*/snapshots/*/*.json | head -1)"
-    return list(json.loads(release.kubectl("exec", pod(0), "-c", "eco", "--", "sh", "-ec", newest))["dropped"])
+    return list(json.loads(release.kubectl("exec", pod(0), "-c", "eco", "--", "sh", "-ec", newest))["removed"])
 
 
 def etcdctl(release: Release, *words: str) -> str:

@@ -26,6 +26,7 @@ from tests.sim.stories import (
     wipe,
 )
 from tests.sim.test_restored_stores import looked, recover
+from tests.sim.test_set_back import power_cycled
 
 if TYPE_CHECKING:
     from eco.sim.disk import Volume
@@ -310,5 +311,57 @@ def test_one_that_is_paused_and_holds_the_best_data_is_said_to_be_in_the_way() -
 
         c.set_paused(paused=False)
         await kept(stage, c.volume)
+
+    told("abc", story, loses=True)
+
+
+def test_its_removal_in_a_history_that_was_set_back_does_not_end_the_wait() -> None:
+    """The members have the same ids in the generation that goes on from their images."""
+
+    async def story(stage: Stage) -> None:
+        await stage.for_seconds(20)
+        images, c = await power_cycled(stage), stage.machines["c"]
+        (cluster,) = stage.clusters.values()
+        members = dict(cluster.members)
+        await stage.for_seconds(100)
+        stage.provider.desired, c.presence = 2, Presence.LEAVING
+        await stage.until(healthy("ab"), WELL, "removed")
+        await stage.for_seconds(200)
+        for machine in stage.machines.values():
+            machine.lose_power()
+        stage.provider.desired, c.presence = 3, Presence.PRESENT
+        cluster.members, cluster.removed, c.volume.asides = members, (), {}
+        await power_cycled(stage, images)
+        await stage.until(lambda _: any(s.generation == 2 for s in stage.snapshots.values()), WELL, "backed up anew")
+
+        await scaled_in(stage)
+        stage.later(300, c.power_on)
+
+        await kept(stage, c.volume, 3)
+
+    told("abc", story, loses=True)
+
+
+def test_one_snapshot_ends_the_wait_where_it_was_removed_by_hand_and_nobody_writes(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    """That one comes before the roster does."""
+
+    async def story(stage: Stage) -> None:
+        await stage.for_seconds(100)
+        monkeypatch.setattr("eco.sim.etcd.WRITES", 0)
+        c, cluster = stage.machines["c"], serving(stage)
+        assert c.volume.files is not None
+        c.lose_power()
+        await stage.for_seconds(60)
+        cluster.remove(c.volume.files.member)
+        stage.poke(cluster)
+        stage.provider.desired, c.presence = 2, Presence.LEAVING
+        await stage.for_seconds(200)
+
+        for name in "ab":
+            wipe(stage.machines[name])
+
+        await stage.until(founded(2), 60, "recovered")
 
     told("abc", story, loses=True)
