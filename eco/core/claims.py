@@ -274,7 +274,7 @@ def _sign_of_life(view: View, memory: Memory, policy: Policy) -> str:
         return "a quorum was just seen to serve"
     if moved is not None and moved > began + policy.leaderless and view.o.now - moved < policy.alive_watch:
         left = policy.alive_watch - (view.o.now - moved)
-        return f"a leader's agent has counted in the registry: somebody serves; watching for {left:.0f} s more"
+        return f"the sign of life in the registry has changed, as when somebody serves; watching for {left:.0f} s more"
     return ""
 
 

@@ -292,6 +292,18 @@ async def test_revisions_are_raised_unless_they_are_to_be_kept(
     assert said in result.stdout
 
 
+async def test_revisions_of_an_earlier_one_are_raised_beyond_all_that_clients_may_have_seen(
+    eco: Eco, config: Path
+) -> None:
+    snapshots = await listed(config)
+    first, highest = min(snapshots, key=lambda each: each.revision), max(each.revision for each in snapshots)
+    assert first.revision < highest
+
+    result = await eco("snapshot", "restore", first.key, "--to", config.parent / "new", "-c", config)
+
+    assert f"from {first.revision} to {highest + 10**9}" in " ".join(result.stdout.split())
+
+
 async def test_another_clusters_snapshot_is_not_the_newest(eco: Eco, config: Path) -> None:
     store, best = FileStore(config.parent / "store"), (await listed(config))[-1]
     founder = Voter("a", "a1", ("http://a:2380",), incarnation="aaaaaaaa")

@@ -45,7 +45,7 @@ def headline(seen: Prospect) -> str:
         if any(len(seen.serving) < majority(len(voters)) for voters in seen.voter_sets):
             how += ", or did some seconds ago: most agents do not say so"
     else:
-        how = "no quorum is seen to serve" if seen.generation else "no generation was ever founded"
+        how = "no quorum is seen to serve" if seen.generation else "the store tells of no generation"
     return f"cluster {seen.cluster} · generation {seen.generation or '?'} · {how}"
 
 

@@ -191,8 +191,9 @@ async def _restore(config: Config, wanted: _Wanted, target: restoring.Target, *,
                 await restoring.to_file(opened, chosen, target.path, bar)
                 return chosen, f"the database as it was at revision {chosen.revision}, without a trailing hash"
             binaries = install.find(binary)
+            beyond = max(each.revision for each in view.snapshots) if bump else None  # clients have seen later ones
             made = restoring.to_directory(
-                opened, chosen, target.path, target.identity, bar, bump=bump, binaries=binaries
+                opened, chosen, target.path, target.identity, bar, beyond=beyond, binaries=binaries
             )
             return chosen, await made
 

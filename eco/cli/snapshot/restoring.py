@@ -78,9 +78,17 @@ class Target(Struct, frozen=True):
 
 
 async def to_directory(  # noqa: PLR0913 -- a restore has that many parts
-    archive: Archive, snapshot: Snapshot, to: Path, identity: Identity, bar: Bar, *, bump: bool, binaries: Binaries
+    archive: Archive,
+    snapshot: Snapshot,
+    to: Path,
+    identity: Identity,
+    bar: Bar,
+    *,
+    beyond: int | None,
+    binaries: Binaries,
 ) -> str:
-    """Fetch, verify, restore; the sentence that says what became of the revisions. Raises `EcoError`."""
+    """Fetch, verify, restore; the sentence that says what became of the revisions. They are raised from `beyond` on,
+    and kept without. Raises `EcoError`."""
     from eco.etcd.restore import restore  # noqa: PLC0415  # for this alone
 
     with _beside(to) as work:
@@ -92,7 +100,8 @@ async def to_directory(  # noqa: PLR0913 -- a restore has that many parts
             name=identity.name,
             peer_url=identity.peer_url,
             token=identity.token,
-            lossy=bump,
+            lossy=beyond is not None,
+            beyond=beyond or 0,
             binaries=binaries,
             draft=True,
             progress=staged(bar),
