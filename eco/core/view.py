@@ -644,8 +644,7 @@ class View:
     @property
     def former(self) -> tuple[Voter, ...]:
         """Those who were voters of the newest generation, and are in no voter set that may be in force."""
-        current = {voter.member_id for voters in self.voter_sets for voter in voters}
-        return tuple(voter for member, voter in self.recorded.items() if member not in current)
+        return tuple(voter for member, voter in self.recorded.items() if self.replaced(member))
 
     @property
     def dropped(self) -> tuple[Id, ...]:

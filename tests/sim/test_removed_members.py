@@ -34,12 +34,18 @@ if TYPE_CHECKING:
     from eco.sim.stage import Stage
 
 
-async def scaled_in(stage: Stage, *, after: float = 3.0, name: str = "c") -> Machine:
-    """It is removed and off, and so many seconds later the disks of a and b are wiped."""
+async def removed(stage: Stage, name: str = "c") -> Machine:
+    """It is being taken away, and a and b go on without it."""
     await stage.for_seconds(20)
     leaves, stage.provider.desired = stage.machines[name], 2
     leaves.presence = Presence.LEAVING
     await stage.until(healthy("ab"), WELL, "removed")
+    return leaves
+
+
+async def scaled_in(stage: Stage, *, after: float = 3.0, name: str = "c") -> Machine:
+    """It is removed and off, and so many seconds later the disks of a and b are wiped."""
+    leaves = await removed(stage, name)
     leaves.lose_power()
     await stage.for_seconds(after)
     for each in "ab":
@@ -77,10 +83,7 @@ async def kept(stage: Stage, volume: Volume, number: int = 2) -> None:
 
 def test_its_volume_is_mounted_late() -> None:
     async def story(stage: Stage) -> None:
-        await stage.for_seconds(20)
-        c, stage.provider.desired = stage.machines["c"], 2
-        c.presence = Presence.LEAVING
-        await stage.until(healthy("ab"), WELL, "removed")
+        c = await removed(stage)
 
         right = mount_late(c)
         stage.later(300, lambda: c.remount(right))
@@ -274,10 +277,7 @@ def test_scaled_up_again_it_is_awaited_until_its_volume_is_mounted_or_given_up(*
 @pytest.mark.parametrize("presence", [Presence.LEAVING, Presence.PRESENT])
 def test_it_is_awaited_when_the_next_generation_is_lost_before_its_first_snapshot(presence: Presence) -> None:
     async def story(stage: Stage) -> None:
-        await stage.for_seconds(20)
-        a, b, c = (stage.machines[name] for name in "abc")
-        stage.provider.desired, c.presence = 2, Presence.LEAVING
-        await stage.until(healthy("ab"), WELL, "removed")
+        a, b, c = stage.machines["a"], stage.machines["b"], await removed(stage)
         c.lose_power()
         c.presence = presence
         await stage.for_seconds(3)
@@ -294,10 +294,7 @@ def test_it_is_awaited_when_the_next_generation_is_lost_before_its_first_snapsho
 
 def test_one_that_is_paused_and_holds_the_best_data_is_said_to_be_in_the_way() -> None:
     async def story(stage: Stage) -> None:
-        await stage.for_seconds(20)
-        c, stage.provider.desired = stage.machines["c"], 2
-        c.presence = Presence.LEAVING
-        await stage.until(healthy("ab"), WELL, "removed")
+        c = await removed(stage)
         await stage.for_seconds(5)
         c.set_paused(paused=True)
         for name in "ab":
