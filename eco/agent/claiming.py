@@ -121,7 +121,7 @@ class Claiming(Struct, frozen=True):
         wary = Holding.DAMAGED in {view.holding, *(report.holding for report in view.reports.values())}
         wary |= isinstance(source, Snapshot) and self._of_another_etcd(source)
         await self.world.restoring.begin(Job(side, source, o.me, peer_url, beyond, spares, wary, step.loan))
-        return f"generation {step.number} is being made ready from {side.source}"
+        return f"generation {step.number} is being made ready from {_source(side, o.me)}"
 
     async def lend(self, step: Lend, o: Observation) -> str:
         """As it lies there: all that it holds was committed, whereas my log may end in entries that were replaced."""
@@ -172,7 +172,7 @@ class Claiming(Struct, frozen=True):
         if step.loss is not None:
             log.warning("Lost: %s", step.loss.says, extra={"event": "lost"})
         lost = f"; lost: {step.loss.says}" if step.loss else "; nothing was lost"
-        return f"generation {step.number} is founded from {side.source}{lost}"
+        return f"generation {step.number} is founded from {_source(side, o.me)}{lost}"
 
     async def swap(self, step: Swap, o: Observation) -> str:
         """What begins only under a charter that names what lies here is finished without it, too."""
@@ -269,6 +269,12 @@ def _ready(disk: Disk, number: int) -> tuple[Side, Restored]:
     if side is None or restored is None or side.number != number or side.forfeited:
         raise Refused(f"nothing is ready for claim {number}")
     return side, restored
+
+
+def _source(side: Side, me: str) -> str:
+    if side.origin is Origin.SNAPSHOT:
+        return side.source
+    return f"the log of {me}" if side.source == MEMBER else f"the data that {me} has set aside as {side.source}"
 
 
 def _did(charter: Charter) -> str:

@@ -503,7 +503,10 @@ class View:
 
     @cached_property
     def logged(self) -> tuple[Voter, ...]:
-        """The voters as etcd last applied them on my disk: all that there is without the registry, and rosters."""
+        """The voters as my etcd last applied them: all that there is without the registry, and rosters. While it runs
+        it is asked: the disk is not read then, and had nothing before a first start."""
+        if self.mine is not None and self.mine.members and not self.covered:
+            return self.records(tuple(m for m in self.mine.members if not m.is_learner))
         urls = self.disk.peer_urls if self.disk is not None else {}
         return self.records(tuple(Member(i, "", urls[i]) for i in urls))
 

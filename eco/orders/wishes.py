@@ -177,7 +177,8 @@ def _unfounded(view: View) -> str:
     """Why there is no recovery without a charter."""
     holders = sorted(r.name for r in view.reports.values() if r.holding.is_something)
     if not holders:
-        return "no generation was ever founded: the agents wait for a birth, and there is nothing to recover"
+        mend = "if the cluster has lived, mount its store, or mend eco.snapshot and eco.cluster"
+        return f"neither this store nor a disk tells of a generation, so there is nothing to recover; {mend}"
     unknown = f"the data of {listed(holders)} is of a cluster that has not served under eco yet, and was not registered"
     force = "stop eco on the node with the longest log, run `etcd --force-new-cluster` on its data until that serves"
     return f"{unknown}; if its majority is lost for good, {force}, and start eco again, with the others empty"

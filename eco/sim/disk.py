@@ -121,8 +121,8 @@ class Directory:
     draw: Callable[[], str]
     _drawn: Stamp | None = None
     _lives_on: Volume | None = None
-    _reach: tuple[int, int, int] = (0, 0, 0)
-    """Term and index of the last entry, and the last index that is known to be committed."""
+    _read: Disk | None = None
+    """What was last read of `member/`, with no etcd on it: while one runs, that still stands."""
 
     def open(self) -> None:
         """An agent begins without what a discarding that was cut short has left; where it cannot, with it."""
@@ -134,7 +134,7 @@ class Directory:
     def _volume(self) -> Volume:
         volume = self.host.volume
         if volume is not self._lives_on:  # another is mounted: it is read anew
-            self._lives_on, self._drawn, self._reach = volume, None, (0, 0, 0)
+            self._lives_on, self._drawn, self._read = volume, None, None
         return volume
 
     def look(self, *, running: bool) -> Disk:
@@ -148,27 +148,19 @@ class Directory:
             if files is None and not running:
                 self.stamp("stamp.begin", stamp)
                 stamped = True
-        if not running:  # while etcd runs, what was read before still stands
-            log, applied = (files.log, files.applied) if files is not None else (None, None)
-            self._reach = (*(log.rank if log is not None else (0, 0)), applied.index if applied is not None else 0)
-        term, index, committed = self._reach
+        if not running:
+            self._read = _read(files, stamp) if files is not None else None
         damage = files.damage if files is not None and not running else ""
-        return Disk(
+        return replace(
+            self._read or Disk(stamp, Data.ABSENT),
             stamp=stamp,
             data=Data.ABSENT if files is None else Data.DAMAGED if damage else Data.PRESENT,
             stamped=stamped,
-            member_id=files.member if files is not None else "",
-            cluster_id=files.cluster if files is not None else "",
-            last_term=term,
-            last_index=index,
             damage=damage,
             volume=volume.id,
             size=int(files.size) if files is not None and running else 0,
-            peer_urls=dict(files.voters) if files is not None else {},
             aside=self._set_asides(volume, stamp),
             restored=self._restored(volume, stamp),
-            committed=committed,
-            removed=files.removed if files is not None else (),
             blank=volume.blank and not running,
         )
 
@@ -314,6 +306,21 @@ def files_at(volume: Volume, place: str) -> Files | None:
     if place == MEMBER:
         return volume.files
     return volume.asides[place].files if place in volume.asides else None
+
+
+def _read(files: Files, stamp: Stamp) -> Disk:
+    term, index = files.log.rank if files.log is not None else (0, 0)
+    return Disk(
+        stamp,
+        Data.PRESENT,
+        member_id=files.member,
+        cluster_id=files.cluster,
+        last_term=term,
+        last_index=index,
+        peer_urls=dict(files.voters),
+        committed=files.applied.index if files.applied is not None else 0,
+        removed=files.removed,
+    )
 
 
 def _differ(one: str, other: str) -> bool:

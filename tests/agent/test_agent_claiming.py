@@ -242,7 +242,7 @@ async def test_what_is_made_ready_is_stamped_before_its_first_byte(site: Site) -
     said = await act(a, s.Restore(2, source(a), False, "it is the best"))
     work = await idle(a)
 
-    assert said == "generation 2 is being made ready from member"
+    assert said == "generation 2 is being made ready from the log of a"
     assert (
         site.effects.index("restore.stamp.sync") < site.effects.index("side.make") < site.effects.index("tools.extract")
     )
@@ -368,7 +368,7 @@ async def test_a_founded_generation_begins_from_nothing_else(site: Site) -> None
     before = stamp(a)
 
     for number in (2, 3):
-        with pytest.raises(Refused, match=r"generation 2 was founded from member, and cannot begin from k/snap"):
+        with pytest.raises(Refused, match=r"generation 2 was founded from the log of a, and cannot begin from k/snap"):
             await act(a, s.Restore(number, SNAPSHOT, True, "no"))
 
     assert stamp(a) == before
@@ -394,7 +394,7 @@ async def test_a_claim_names_what_was_made_ready_and_what_it_may_lack(site: Site
     made, side, found = await charter(a), stamp(a).side, disk(a).restored
     assert side is not None
     assert found is not None
-    assert said == "generation 2 is founded from member; lost: writes after revision 7 may be lost"
+    assert said == "generation 2 is founded from the log of a; lost: writes after revision 7 may be lost"
     assert (made.token, made.cluster_id, made.origin, made.source) == (
         side.token,
         found.cluster_id,
@@ -412,8 +412,8 @@ async def test_a_claim_whose_reply_was_lost_is_settled_by_the_registry(site: Sit
     site.store.lost_replies = 1
     step = s.Found(2, (founder(a),), "lost", restored=True)
 
-    assert await Actor(a.world).act(step, o) == "generation 2 is founded from member; nothing was lost"
-    assert await Actor(a.world).act(step, o) == "generation 2 is founded from member; nothing was lost"
+    assert await Actor(a.world).act(step, o) == "generation 2 is founded from the log of a; nothing was lost"
+    assert await Actor(a.world).act(step, o) == "generation 2 is founded from the log of a; nothing was lost"
 
 
 async def test_a_claim_with_what_was_made_ready_before_is_not_this_one(site: Site) -> None:

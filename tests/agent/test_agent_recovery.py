@@ -87,7 +87,7 @@ async def test_a_lone_survivor_founds_a_generation_and_the_wiped_join_it(site: S
     assert [steps.index(step) for step in order] == sorted(steps.index(step) for step in order)
     assert charter.loss is not None
     (said,) = outcomes(a, s.Found)
-    assert said == f"done: generation 2 is founded from member; lost: {charter.loss.says}"
+    assert said == f"done: generation 2 is founded from the log of {charter.by}; lost: {charter.loss.says}"
     begun = next(e for e in journal(a) if e["step"] == "Found" and e["outcome"] == "begins")
     assert begun["facts"]["disk"]["known"]["restored"]["number"] == 2
 

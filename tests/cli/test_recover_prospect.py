@@ -242,7 +242,7 @@ def test_no_sentence_is_said_of_what_is_not_known() -> None:
             "generation 1 serves, through a",
         ),
         (replace(look(), registry=Known(RegistryView("r", "k"))), ("b",), "no voter is called b"),
-        (replace(look(), registry=Known(RegistryView("r", "k"))), (), "no generation was ever founded"),
+        (replace(look(), registry=Known(RegistryView("r", "k"))), (), "if the cluster has lived, mount its store"),
         (
             replace(look(a=report("a", generation=0)), registry=Known(RegistryView("r", "k"))),
             (),

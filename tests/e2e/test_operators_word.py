@@ -329,3 +329,27 @@ def test_a_snapshot_that_was_mended_is_restored_after_the_restart_that_is_asked_
 
     fleet.healthy(90)
     assert len(nodes[0].etcd.everything("kept")) == 1
+
+
+def test_a_survivor_that_has_run_since_the_birth_is_gone_on_from_when_the_store_is_lost_with_the_others(
+    new_fleet: Callable[..., Fleet],
+) -> None:
+    fleet = new_fleet(extra=QUICK)
+    fleet.start()
+    fleet.healthy(WAITS)
+    eventually(lambda: snapshots(fleet), WAITS, "a first snapshot")
+    survivor, wiped = fleet["a"], others(fleet, fleet["a"])
+    survivor.etcd.put("kept", "1")
+
+    destroy(wiped)
+    for each in fleet.store.iterdir():
+        shutil.rmtree(each)
+    revive(wiped)
+    survivor.says("awaiting b and c; the store holds nothing", within=WAITS)
+    assert recover(survivor, "--yes", "--no-follow").returncode == 0
+    eventually(fleet.founded, WAITS, "the charter is given back", explain=fleet.picture)
+    given = recover(survivor, *lost(wiped), "--yes")
+
+    assert given.returncode == 0, given.stdout + given.stderr
+    fleet.healthy(2 * WAITS)
+    assert survivor.etcd.get("kept") is not None

@@ -621,3 +621,25 @@ def test_a_store_that_was_away_for_a_moment_is_no_sign_of_life() -> None:
         await stage.until(founded(2), 30, "recovered")
 
     told("abc", story, loses=True)
+
+
+@pytest.mark.parametrize("survivor", ["a", "b"])
+def test_a_survivor_whose_etcd_has_run_since_the_birth_gives_an_emptied_store_its_charter_back(survivor: str) -> None:
+    """No roster was ever written, and its database was never read: only its etcd tells who the voters are."""
+
+    async def story(stage: Stage) -> None:
+        await stage.for_seconds(30)
+        restore(stage, {})
+        others = sorted({*"abc"} - {survivor})
+        for name in others:
+            wipe(stage.machines[name])
+        await stage.for_seconds(30)
+        assert f"awaiting {others[0]} and {others[1]}" in stage.scene()
+
+        await recover(stage, survivor)
+        await stage.until(founded(1), 30, "given back")
+        await recover(stage, survivor, *others)
+
+        await stage.until(healthy("abc"), LONG, "recovered")
+
+    told("abc", story)
