@@ -26,6 +26,7 @@ from eco.core.survivors import (
     is_witness,
     ordered,
     passing,
+    removals,
     strangers,
     told_registry,
     unusable,
@@ -188,9 +189,12 @@ def _unheard(view: View, memory: Memory, policy: Policy) -> str:
 
 
 def _leavers(view: View) -> set[str]:
-    """Who is being taken away, and silent. An order cannot name them: any gives them up."""
+    """Who is being taken away, and is silent, or no voter and without data: its volume may be late. An order cannot
+    name them: any gives them up."""
     leaving = {name for name, said in view.listing.items() if said is Presence.LEAVING and not view.orders}
-    return leaving - {view.o.me, *view.reports}
+    held = {view.o.me: view.holding} | {name: report.holding for name, report in view.reports.items()}
+    known = {s.holder for s in data_sets(view)} | {v.name for voters in view.voter_sets for v in voters}
+    return leaving - {name for name, holding in held.items() if holding.is_something or name in known}
 
 
 def _may_gain(view: View, memory: Memory, policy: Policy) -> bool:
@@ -201,13 +205,10 @@ def _may_gain(view: View, memory: Memory, policy: Policy) -> bool:
 
 def _removed(view: View, memory: Memory, policy: Policy) -> str:
     """A voter that was removed after all that is left here holds what came in between (decision 54)."""
-    archive = archive_of(view)
-    if archive is None or not _may_gain(view, memory, policy):
+    if archive_of(view) is None or not _may_gain(view, memory, policy):
         return ""
-    applied = {*view.dropped, *(member for report in view.reports.values() for member in report.dropped)}
-    applied.update(*(s.removed for s in archive.snapshots if s.generation == view.newest and not s.unsure))
+    applied, source = removals(view), best(view)
     former = (v for v in view.former if v.member_id not in applied)
-    source = best(view)
     earlier = source is not None and source.generation < view.newest  # whom that one has removed is not known here
     names = sorted({v.name for v in former if _is_away(view, v)} | (_leavers(view) if earlier else set()))
     if not names:

@@ -268,8 +268,7 @@ def offered(disk: Disk, work: Work, number: int) -> Disk:
 def best(view: View) -> DataSet | Snapshot | None:
     """The data to begin from: the longest log of the newest generation there is, or a snapshot that reaches further; or
     the snapshot that a person has ordered."""
-    archive, hopeless = archive_of(view), _hopeless(view)
-    good = [s for s in archive.snapshots if s.key not in hopeless] if archive else []
+    good = _good(view)
     logs = sorted(data_sets(view), key=lambda s: ([-each for each in _last(s)], s.damage != "", s.holder, s.place))
     log = next((s for s in logs if is_preferred(view, s)), logs[0] if logs else None)
     if order := ordered(view):
@@ -280,6 +279,20 @@ def best(view: View) -> DataSet | Snapshot | None:
     if snapshot is None or log is None or is_preferred(view, log):
         return log or snapshot
     return snapshot if beyond(snapshot, log) else log
+
+
+def _good(view: View) -> list[Snapshot]:
+    """The snapshots that are known, without those that I could make nothing of."""
+    archive, hopeless = archive_of(view), _hopeless(view)
+    return [s for s in archive.snapshots if s.key not in hopeless] if archive else []
+
+
+def removals(view: View) -> set[Id]:
+    """The members whose removal is in something that can be gone on from. What has given nothing still tells of it."""
+    holders = {s.holder for s in data_sets(view) if (s.place, s.generation) == (MEMBER, view.newest)}
+    told = {view.o.me: view.dropped} | {name: report.dropped for name, report in view.reports.items()}
+    saved = (s.removed for s in _good(view) if s.generation == view.newest and not s.unsure)
+    return {member for each in (*saved, *(told[name] for name in holders)) for member in each}
 
 
 def is_forced(view: View, source: DataSet | Snapshot | None) -> bool:

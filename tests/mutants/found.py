@@ -1382,7 +1382,7 @@ FOUND = (
     ),
     mutant(
         "found: a removed voter is awaited although a snapshot has all it has",
-        "eco/core/claims.py",
+        "eco/core/survivors.py",
         "s.generation == view.newest and not s.unsure",
         "False",
         "tests/sim/test_removed_members.py::test_it_is_not_awaited_once_a_snapshot_holds_all_that_it_does",
@@ -1431,7 +1431,7 @@ FOUND = (
     ),
     mutant(
         "found: a snapshot that does not name a voter is taken to follow its removal",
-        "eco/core/claims.py",
+        "eco/core/survivors.py",
         "(s.removed for s in",
         "(view.recorded.keys() - set(s.voters) for s in",
         "tests/sim/test_removed_members.py::test_a_final_snapshot_of_before_does_not_end_the_wait",
@@ -1459,7 +1459,7 @@ FOUND = (
     ),
     mutant(
         "found: a removal in another generation's snapshot ends the wait",
-        "eco/core/claims.py",
+        "eco/core/survivors.py",
         "s.generation == view.newest and not s.unsure",
         "not s.unsure",
         "tests/sim/test_removed_members.py::test_its_removal_in_a_history_that_was_set_back_does_not_end_the_wait",

@@ -184,6 +184,44 @@ def test_a_final_snapshot_of_before_does_not_end_the_wait() -> None:
     told("abc", story, loses=True)
 
 
+def test_a_snapshot_that_is_corrupt_does_not_end_the_wait_while_the_next_list_is_under_way() -> None:
+    async def story(stage: Stage) -> None:
+        c = await removed(stage)
+        c.lose_power()
+        await stage.for_seconds(90)
+        after = tuple(snapshot.key for snapshot in stage.snapshots.values() if snapshot.removed)
+        stage.store.corrupt, stage.store.listing = {key for key in stage.store.objects if key.endswith(after)}, 8
+
+        for name in "ab":
+            wipe(stage.machines[name])
+        stage.later(300, c.power_on)
+
+        await kept(stage, c.volume)
+
+    told("abc", story, loses=True)
+
+
+@pytest.mark.parametrize("name", ["a", "b"])
+def test_a_survivor_whose_data_gives_nothing_does_not_end_the_wait(name: str) -> None:
+    """The head of its database still tells of the removal."""
+
+    async def story(stage: Stage) -> None:
+        c, survivor = await removed(stage), stage.machines[name]
+        c.lose_power()
+        await stage.for_seconds(3)
+
+        survivor.lose_power()
+        assert survivor.volume.files is not None
+        survivor.volume.files.rotten = True
+        wipe(stage.machines["ab".replace(name, "")])
+        survivor.power_on()
+        stage.later(300, c.power_on)
+
+        await kept(stage, c.volume)
+
+    told("abc", story, loses=True)
+
+
 def test_the_disk_that_has_left_one_voter_alone_keeps_no_later_voters_from_starting() -> None:
     """Like forced data it knows of one voter, and has removed the others."""
 
@@ -288,6 +326,23 @@ def test_it_is_awaited_when_the_next_generation_is_lost_before_its_first_snapsho
         stage.later(300, c.power_on)
 
         await kept(stage, c.volume, 3)
+
+    told("abc", story, loses=True)
+
+
+def test_its_volume_is_mounted_late_when_the_next_generation_is_lost_before_its_first_snapshot() -> None:
+    async def story(stage: Stage) -> None:
+        a, b, c = stage.machines["a"], stage.machines["b"], await removed(stage)
+        c.lose_power()
+        await stage.for_seconds(3)
+
+        wipe(b)
+        await stage.until(founded(2), WELL, "recovered from a", every=INSTANT)
+        wipe(a)
+        right = mount_late(c)
+        stage.later(300, lambda: c.remount(right))
+
+        await kept(stage, right, 3)
 
     told("abc", story, loses=True)
 
