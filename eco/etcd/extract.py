@@ -49,10 +49,15 @@ if TYPE_CHECKING:
     from eco.etcd.install import Binaries
 
 _MINOR = rb"3\.([1-9]\d?)\.\d"
-_DECIDED = re.compile(rb"(?:\xa2\x51.\n.|\n/0/version\x22.)" + _MINOR, re.DOTALL)
-"""An entry by which members decide on their cluster's version: `ClusterVersionSetRequest`, and what 3.5 writes."""
-_STEP, _OVERLAP = 1 << 20, 32
-"""Bytes of a log that are searched for it at a time, and twice, lest one be cut in two."""
+_NUMBER = rb"[\x80-\xff]*[\x00-\x7f]"
+_DECIDED = re.compile(
+    rb"(?:\x08\x00)?\x10%b\x18%b\x22%b" % ((_NUMBER,) * 3)
+    + rb"(?:\xa2\x06.{1,127}?\xa2\x51.\n.|\x08%b\x12\x03PUT\x1a\n/0/version\x22.)" % _NUMBER
+    + _MINOR,
+    re.DOTALL,
+)
+"""An entry by which members decide on their cluster's version: `ClusterVersionSetRequest`, and what 3.5 writes. It is
+matched from its first byte on, as a client's value may hold anything; what clients write comes before the header."""
 
 _logger = logging.getLogger(__name__)
 
@@ -289,7 +294,7 @@ async def _control(fault: Corrupt, database: Database, member: Path, into: Path,
     """
     if versions := await in_thread("reading the version", _written_by, database, member / "wal"):
         (oldest, newest), minor = versions, binaries.version.minor
-        able = range(max(oldest, newest), max(oldest + 1, newest) + 1)
+        able = range(newest, max(oldest + 1, newest) + 1)
         if minor not in able:
             needed = " or ".join(f"3.{each}" for each in able)
             raise Unavailable(
@@ -360,23 +365,15 @@ def _check_history(member: Path, spare: Path, told: Database) -> None:
 
 
 def _written_by(database: Database, log: Path) -> tuple[int, int] | None:
-    """The minor versions of the etcd that a database belongs to, which the next one can read, too, and of the one that
-    its log ends with. In a cluster's first moments only the log tells; None where nothing does."""
+    """The minor versions of the etcd that a database belongs to, which the next one can read, too, and of the newest
+    that its log leads through from there. In a cluster's first moments only the log tells; None where nothing does."""
+    held = database.consistent_index
     with explained(log):
-        needed = wal.segments_if_any(log, since=database.consistent_index)
-        decided = [minor for segment in needed for minor in _decided(segment)]
-    versions = [*map(int, re.findall(_MINOR, database.cluster_version.encode())), *decided[:1], *decided[-1:]]
-    return (versions[0], versions[-1]) if versions else None
-
-
-def _decided(segment: Path) -> list[int]:
-    """The minor versions that members have decided on in it, in order."""
-    found, rest = list[int](), b""
-    with segment.open("rb") as file:
-        while chunk := file.read(_STEP):
-            found += map(int, _DECIDED.findall(rest + chunk))
-            rest = chunk[-_OVERLAP:]
-    return found
+        entries = (record[1] for record in wal.remains(log, since=held) if record and record[0] == wal.ENTRY)
+        decided = [(wal.position(entry)[1], int(found[1])) for entry in entries if (found := _DECIDED.match(entry))]
+    before = re.findall(_MINOR, database.cluster_version.encode()) or [each for at, each in decided if at <= held][-1:]
+    versions = [*map(int, before), *(each for at, each in decided if at > held)]
+    return (versions[0], max(versions)) if versions else None
 
 
 def _told(db: Path, how: How, log: wal.Log, kept: int, faults: Iterable[str] = ()) -> Extracted:

@@ -873,6 +873,45 @@ async def test_no_log_is_given_up_because_it_goes_on_to_a_newer_etcd_than_its_sp
     assert (await bench.extract(server.directory / "member", spare=spare)).how is How.WHOLE
 
 
+async def test_no_log_is_given_up_because_it_leads_through_a_newer_etcd_and_back(bench: Bench) -> None:
+    """An upgrade has come since the snapshot, and was taken back."""
+    try:
+        old, new, _ = (install.find(str(install.cache() / version)) for version in sorted(VERSIONS))
+    except Unavailable:
+        pytest.skip("not every etcd is installed: make test")
+    (server,) = bench.cluster(1)
+    spare = None
+    for binaries in (old, new, old):
+        server.etcd = binaries.etcd
+        async with serving((server,), bench.client):
+            await wait_until(partial(has_decided, server, binaries), SECONDS, "the cluster is of that version")
+            await bench.stored.put(server, str(binaries.version))
+            spare = spare or await bench.saved(server)
+            if binaries is new:
+                await bench.stored.call(server, "Maintenance.Downgrade", "DowngradeRequest", action=1, version="3.5")
+                await wait_until(partial(has_decided, server, old), SECONDS, "the cluster has gone back")
+                await wait_until(partial(has_marked, server), SECONDS, "the older etcd need not read what was before")
+
+    bench.binaries = old
+    with pytest.raises(Unavailable, match=r"etcd 3\.6 is needed"):
+        await bench.extract(server.directory / "member", spare=spare)
+    bench.binaries = new
+    assert (await bench.extract(server.directory / "member", spare=spare)).how is How.WHOLE
+
+
+async def test_a_value_that_looks_like_a_decision_on_the_version_is_none(each: Bench) -> None:
+    member = await killed(each, 3, UNWRITTEN)
+    value = tail.nested(1, b"key") + tail.nested(2, b"\xa2\x51\x07\x0a\x053.9.0")
+    appended(member, tail.nested(4, value) + b"\xa2\x06\x02\x08\x07", committed=True)
+    log = appended(member, DEADLY, committed=True)
+
+    assert (await each.extract(member)).dropped == (log.last_index, log.last_index)
+
+
+def has_marked(server: Server) -> bool:
+    return wal.read(server.wal).snapshot_index > 0
+
+
 def has_decided(server: Server, binaries: install.Binaries) -> bool:
     with suppress(Corrupt):
         version = bolt.read(server.directory / "member" / "snap" / "db").cluster_version
