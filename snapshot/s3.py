@@ -199,7 +199,7 @@ class S3Store:
         async with aclosing(self._listed(at)) as listed:
             async for name, _ in listed:
                 there.append(name)
-                lived |= name.startswith(f"{folder}{_CHARTERS}")
+                lived |= name.startswith(f"{folder}{_CHARTERS}") and is_key(name)
                 kept += name.startswith(f"{folder}{_SNAPSHOTS}")
                 if lived and kept >= self.page // 2:
                     return [*there, *[name async for name, _ in self._listed(at, StartAfter=f"{at}{_SNAPSHOTS}~")]]

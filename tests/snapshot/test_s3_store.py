@@ -352,6 +352,18 @@ class S3UnderFaults:
 
         assert (view.snapshots, view.lived) == (True, 1)
 
+    async def test_an_empty_folder_of_charters_hides_no_snapshot(
+        self, place: Place, store: Store, server: Server
+    ) -> None:
+        """As a console, or a copy from a filesystem, makes it."""
+        await server.ask("put_object", Bucket=place.settings["bucket"], Key="k/charters/")
+        for generation in range(1, PatientStore.page + 1):
+            assert await store.create(f"k/snapshots/{generation:08}/00000000000000ff-x.json", b"{}")
+
+        view = await Registry(store, "k", "a", deadline=aws.PATIENCE).look()
+
+        assert view.lived == PatientStore.page
+
     async def test_a_version_that_is_denied_is_not_taken_for_none(
         self, versions: Place, store: Store, server: Server, proxy: Proxy
     ) -> None:
