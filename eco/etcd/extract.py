@@ -51,13 +51,13 @@ if TYPE_CHECKING:
 _MINOR = rb"3\.([1-9]\d?)\.\d"
 _NUMBER = rb"[\x80-\xff]*[\x00-\x7f]"
 _DECIDED = re.compile(
-    rb"(?:\x08\x00)?\x10%b\x18%b\x22%b" % ((_NUMBER,) * 3)
-    + rb"(?:\xa2\x06.{1,127}?\xa2\x51.\n.|\x08%b\x12\x03PUT\x1a\n/0/version\x22.)" % _NUMBER
+    rb"(?:\x08\x00)?\x10%b\x18%b\x22%b" % (_NUMBER, _NUMBER, _NUMBER)
+    + rb"(?:\xa2\x06.\x08%b\xa2\x51.\n.|\x08%b\x12\x03PUT\x1a\n/0/version\x22.)" % (_NUMBER, _NUMBER)
     + _MINOR,
     re.DOTALL,
 )
 """An entry by which members decide on their cluster's version: `ClusterVersionSetRequest`, and what 3.5 writes. It is
-matched from its first byte on, as a client's value may hold anything; what clients write comes before the header."""
+matched from its first byte on, as a client's value may hold anything."""
 
 _logger = logging.getLogger(__name__)
 

@@ -1464,4 +1464,18 @@ FOUND = (
         "not s.unsure",
         "tests/sim/test_removed_members.py::test_its_removal_in_a_history_that_was_set_back_does_not_end_the_wait",
     ),
+    mutant(
+        "found: a running etcd is not asked who votes",
+        "eco/core/view.py",
+        "if self.mine is not None and self.mine.members and not self.covered:",
+        "if False:",
+        "tests/sim/test_restored_stores.py::test_a_survivor_whose_etcd_has_run_since_the_birth_gives_an_emptied_store_its_charter_back",
+    ),
+    mutant(
+        "found: what gives nothing tells of a removal",
+        "eco/core/survivors.py",
+        "told[name] for name in holders",
+        "told[name] for name in told",
+        "tests/sim/test_removed_members.py::test_a_survivor_whose_data_gives_nothing_does_not_end_the_wait",
+    ),
 )
