@@ -13,7 +13,7 @@ from msgspec import Struct
 
 from eco.core import apart, membership, renewal, reseeding, seeding, setback, situation, stopping, upkeep
 from eco.core.decision import Memory, Situation
-from eco.core.model import Data, Member, Report, Running, Stopped
+from eco.core.model import Data, Exit, Member, Report, Running, Stopped
 from eco.core.policy import Policy
 from eco.core.steps import (
     AddSelf,
@@ -277,8 +277,8 @@ def _bereft(view: View, memory: Memory, policy: Policy, because: str) -> Step:
 def _unborn(view: View, process: Stopped, policy: Policy) -> Step:
     """etcd was started and ended before it wrote anything: a wrong flag, say. Every new data set
     costs a generation, so it is tried a few times, with pauses, and then a person has to look. Who leaves founds no
-    more, and its successors need its word that nothing was written."""
-    if process.failures >= policy.give_up_starts and not view.leaving:
+    more, and its successors need its word that nothing was written. A joiner behind a partition has nothing to mend."""
+    if process.failures >= policy.give_up_starts and not (view.leaving or process.exit is Exit.CUT_OFF):
         return Hold(f"etcd ends before it has written anything ({process.words}): mend that, and restart this agent")
     if process.not_before > view.o.now:
         return Hold(f"etcd ended before it had written anything ({process.words}); next try soon")

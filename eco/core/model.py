@@ -582,6 +582,7 @@ class Exit(Enum):
     DISK = "the disk is full or read-only"
     IO_ERROR = "the disk failed to read or write"
     TOO_OLD = "it is older than its data"
+    CUT_OFF = "it reached none of the members that it was to join"
     CRASHED = "it crashed"
 
 

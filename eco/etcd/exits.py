@@ -31,7 +31,14 @@ _TOO_OLD = re.compile(
     r"invalid downgrade; server version is lower|^discovery failed: version \"[\d.]+\" is not supported"
 )
 """Of 3.4 to 3.6 on data of a later minor version."""
-_CAUSES = {Exit.PORT_BUSY: _PORT_BUSY, Exit.IO_ERROR: _IO_ERROR, Exit.DISK: _DISK, Exit.TOO_OLD: _TOO_OLD}
+_CUT_OFF = re.compile(r"cannot fetch cluster info from peer urls")
+_CAUSES = {
+    Exit.PORT_BUSY: _PORT_BUSY,
+    Exit.IO_ERROR: _IO_ERROR,
+    Exit.DISK: _DISK,
+    Exit.TOO_OLD: _TOO_OLD,
+    Exit.CUT_OFF: _CUT_OFF,
+}
 _ADVICE = {Exit.TOO_OLD: "it is older than its data, run the version that wrote it: "}
 _DAMAGED = re.compile(
     r"""crc\ mismatch | wal:\ file\ not\ found | failed\ to\ (read|repair)\ WAL | proto:\s

@@ -52,6 +52,7 @@ BOOT = (0.1, 0.4)
 """Seconds that an etcd takes to be up, from and to."""
 FIRST_ELECTION = (0.2, 1.2)
 MOMENT = 0.5
+CUT_OFF = "cannot fetch cluster info from peer urls"
 NOT_MINE = "bind: cannot assign requested address"
 SNAPSHOTS_EVERY = 1800.0
 """Seconds; the configuration's default."""
@@ -386,7 +387,7 @@ class Stage:
             if set(known) != set(urls) or machine.peer_url not in known:
                 return Files("", ""), "error validating peerURLs: member count is unequal"
             return Files(known[machine.peer_url], cluster.id), ""
-        return Files("", ""), "cannot fetch cluster info from peer urls"
+        return Files("", ""), CUT_OFF
 
     def cluster(self, cluster_id: Id, members: dict[Id, Member]) -> Cluster:
         """The cluster of this id, which begins now if there is none."""
@@ -427,6 +428,7 @@ class Stage:
         files = process.files
         if trouble or files.unstartable or files.garbled:
             refused = Exit.PORT_BUSY if trouble.endswith(NOT_MINE) else Exit.CRASHED
+            refused = Exit.CUT_OFF if trouble == CUT_OFF else refused
             self.end_process(process, refused if trouble else Exit.DAMAGED, trouble or "walpb: crc mismatch")
             return
         cluster = self.clusters[files.cluster]

@@ -24,6 +24,7 @@ def log(*lines: str) -> bytes:
     [
         (1, line("fatal", "discovery failed", "listen tcp :2379: bind: address already in use"), Exit.PORT_BUSY),
         (1, line("fatal", "discovery failed", "listen tcp a:1: bind: cannot assign requested address"), Exit.PORT_BUSY),
+        (1, line("fatal", "discovery failed", "cannot fetch cluster info from peer urls: could not"), Exit.CUT_OFF),
         (1, line("fatal", "failed to commit tx", "write /d/member/snap/db: no space left on device"), Exit.DISK),
         (1, line("fatal", "discovery failed", "open /d/.touch: read-only file system"), Exit.DISK),
         (1, line("fatal", "failed to save Raft hard state and entries", "input/output error"), Exit.IO_ERROR),
