@@ -18,6 +18,7 @@ from msgspec.structs import replace
 
 from eco.agent.journal import gist
 from eco.agent.telling import Telling
+from eco.core.claims import leaderless
 from eco.core.model import Beat, Data, Observation, Running
 from eco.core.news import news
 from eco.core.sight import Known, Unknown
@@ -182,6 +183,8 @@ class Records:
     """What I have last made of it as the leader's agent, while I am that."""
     _contested_at: float = field(default=-inf, repr=False)
     """When somebody else had last counted between two beats of mine; it may beat less often than I do."""
+    _tried_at: float = field(default=-inf, repr=False)
+    """When I last tried whether the store takes a write."""
     _told: str = field(default="", repr=False)
     _owes_greeting: bool = field(default=False, repr=False)
     _writing: asyncio.Task[None] | None = field(default=None, repr=False)
@@ -197,7 +200,7 @@ class Records:
                 self.world.data.moor()
         self._remember(o)
         if self._writing is None or self._writing.done():
-            self._writing = tasks.create_task(self._write(o, news(view, memory)))
+            self._writing = tasks.create_task(self._write(o, news(view, memory), leaderless(view, memory)))
 
     def end(self) -> None:
         """Abandon what is being written."""
@@ -209,11 +212,12 @@ class Records:
         fails = self._owes_greeting and self._told
         return (f"my nonce cannot be written into the registry: {self._told}",) if fails else ()
 
-    async def _write(self, o: Observation, told: News) -> None:
+    async def _write(self, o: Observation, told: News, outage: float) -> None:
         try:
             async with asyncio.timeout(PROVIDER_DEADLINE):
                 await self._telling.tell(told, o.now)
                 await self._repair(o)
+                await self._try_store(o, outage)
                 await self._greet(o)
                 await self._beat(o)
             self._told = ""
@@ -227,6 +231,21 @@ class Records:
         if trouble != self._told:
             log.warning("Not written down: %s", trouble)
         self._told = trouble
+
+    async def _try_store(self, o: Observation, outage: float) -> None:
+        """Find out, in an outage of so many seconds, whether the store takes writes. In one that is full or read-only
+        the sign of life stands still whoever serves, and I could found nothing."""
+        view = view_of(o)
+        if outage < BEAT or view.abroad or view.foreign:
+            self.world.care.note(unwritable="")
+        elif view.charter is not None and view.disk is not None and o.now - self._tried_at >= BEAT:
+            self._tried_at, trouble = o.now, ""
+            try:
+                async with asyncio.timeout(BEAT / 2):
+                    await self.world.registry.try_writing(view.disk.stamp.incarnation, view.disk.stamp.nonce)
+            except (TimeoutError, Unavailable, Refused) as fault:
+                trouble = f"the store takes no write: {str(fault) or 'no answer in time'}"
+            self.world.care.note(unwritable=trouble)
 
     async def _greet(self, o: Observation) -> None:
         """Let the others read my nonce through the registry, before a birth, and when nothing is left of it."""

@@ -104,7 +104,7 @@ class Memory(Struct, frozen=True):
     leaderless_since: float | None = None
     """Since when no quorum was seen to serve."""
     unwatched: float = 0.0
-    """For how many seconds since then the registry could not be asked."""
+    """For how many seconds since then the registry could not be asked, or written."""
     heard: Mapping[Id, float] = field(default_factory=dict)
     """The voters of whose data something was known since then, and when last."""
     asked: float | None = None

@@ -151,7 +151,12 @@ def _silent(view: View, memory: Memory) -> dict[Id, float]:
 def _unwatched(view: View, memory: Memory) -> float:
     if view.quorum_seen or memory.leaderless_since is None or memory.looked is None:
         return 0.0
-    return memory.unwatched + (view.o.now - memory.looked if view.registry is None else 0.0)
+    return memory.unwatched + (view.o.now - memory.looked if _is_mute(view) else 0.0)
+
+
+def _is_mute(view: View) -> bool:
+    """Whether the sign of life tells nothing: it cannot be read, or the store takes no writes."""
+    return view.registry is None or view.o.upkeep.unwritable != ""
 
 
 def _heard(view: View, memory: Memory) -> dict[Id, float]:
@@ -196,12 +201,16 @@ def _has_moved(before: tuple[int, float] | None, alive: tuple[int, float] | None
 
 
 def _alive(view: View, memory: Memory) -> tuple[int, float] | None:
-    """The counter, and since when it stands still. Time in which the registry could not be asked counts against that:
-    who serves may not have been able to beat either. One that has lost its charters tells nothing, but to an order."""
+    """The counter, and since when it stands still. Time in which the registry could not be asked, or written, counts
+    against that: who serves may not have been able to beat either. One that has lost its charters tells nothing, but to
+    an order."""
     if view.registry is None or (memory.cautions.stored and view.charter is None and not view.orders):
         if memory.alive is None or memory.looked is None:
             return memory.alive
         counter, since = memory.alive
         return counter, min(view.o.now, since + 2 * (view.o.now - memory.looked))
     counter = view.registry.alive.counter
-    return memory.alive if memory.alive is not None and memory.alive[0] == counter else (counter, view.o.now)
+    if memory.alive is None or memory.alive[0] != counter:
+        return counter, view.o.now
+    lost = 2 * (view.o.now - memory.looked) if _is_mute(view) and memory.looked is not None else 0.0
+    return counter, min(view.o.now, memory.alive[1] + lost)

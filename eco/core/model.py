@@ -692,7 +692,7 @@ class Upkeep(Struct, frozen=True):
     `passed` is a snapshot that goes further than the very cluster that it was taken of, by its index or its term.
     `contested`: somebody else counts in the registry as the leader's agent, while I am that. `suspects` are the members
     whose data is in doubt; `judges`: by my own comparison, since I lead, the last of which that came to a result
-    was at `judged_at`.
+    was at `judged_at`. `unwritable`: why the store did not take the last write that I tried in this outage.
     """
 
     rewriting: bool = False
@@ -709,6 +709,7 @@ class Upkeep(Struct, frozen=True):
     judges: bool = False
     judged_at: float = 0.0
     suspects: tuple[Id, ...] = ()
+    unwritable: str = ""
 
 
 # ---------------------------------------------------------------- peers

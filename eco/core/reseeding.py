@@ -280,7 +280,8 @@ def _turn(view: View, source: DataSet | Snapshot) -> str:
         if n in listed_ and not (r.unable or r.paused or r.leaving or r.stopping) and _is_free(view, r)
     ]
     work, me = view.o.work, (view.abroad, view.holding is Holding.LATE, view.o.me)
-    mine = [me] if not (work.failed and work.number == view.next_number) else []
+    hindered = view.o.upkeep.unwritable or (work.failed and work.number == view.next_number)
+    mine = [] if hindered else [me]
     return min([*able, *mine], default=me)[-1]
 
 

@@ -27,7 +27,7 @@ class Objects:
     `cut` cannot reach it, `denied` may not use it; `down` says what is wrong with all of it. Of `shaky` creates, a
     third never happens, a third happens late, and of a third the answer is lost, and other questions get none as often;
     of `mute` creates the answer is always lost. Keys in `corrupt` read as nonsense. In one that is `full`
-    nothing is created or replaced.
+    nothing is created or replaced, nor by the `readers` in any.
     """
 
     rng: random.Random
@@ -37,6 +37,7 @@ class Objects:
     objects: dict[str, bytes] = field(default_factory=dict)
     cut: set[str] = field(default_factory=set)
     denied: set[str] = field(default_factory=set)
+    readers: set[str] = field(default_factory=set)
     down: str = ""
     full: bool = False
     records_only: bool = False
@@ -77,6 +78,7 @@ class Objects:
         """All is well, but for what is corrupt."""
         self.cut.clear()
         self.denied.clear()
+        self.readers.clear()
         self.recover()
 
 
@@ -98,8 +100,7 @@ class StageStore:
         """As `Store.create`."""
         await self._reach()
         objects = self._objects
-        if objects.full:
-            raise Unavailable("no space left on device")
+        self._takes()
         fate = objects.rng.random() / objects.shaky if objects.shaky else 1.0
         if fate < 1 / 3:
             raise Unavailable("the request was lost")
@@ -133,8 +134,7 @@ class StageStore:
     async def replace(self, key: str, data: bytes) -> None:
         """As `Store.replace`."""
         await self._answer()
-        if self._objects.full:
-            raise Unavailable("no space left on device")
+        self._takes()
         self._objects.objects[key] = data
 
     async def upload(self, parts: AsyncIterator[bytes], key: Callable[[], str]) -> bool:
@@ -168,6 +168,12 @@ class StageStore:
 
     async def close(self) -> None:
         """Nothing is held."""
+
+    def _takes(self) -> None:
+        if self._objects.full:
+            raise Unavailable("no space left on device")
+        if self._me in self._objects.readers:
+            raise Refused("the store denies writing")
 
     async def _answer(self) -> None:
         await self._reach()

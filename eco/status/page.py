@@ -320,9 +320,9 @@ def _report(o: Observation, d: Decision, holding: Holding, *, volume: str, waiti
 
 
 def _blind(o: Observation) -> str:
-    """Why I could not tell a snapshot to begin from, "" when I could: another node does it then."""
+    """Why I could not begin from a snapshot, "" when I could: another node does it then."""
     sights = (o.registry, o.group, o.archive)
-    return next((s.because for s in sights if isinstance(s, Unknown) and s is not NOT_ASKED), "")
+    return next((s.because for s in sights if isinstance(s, Unknown) and s is not NOT_ASKED), o.upkeep.unwritable)
 
 
 def _condemned(o: Observation, work: Work) -> tuple[str, ...]:

@@ -2,14 +2,11 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
+import pytest
 
 from eco.sim.etcd import Files
 from eco.sim.stage import CUT_OFF, Stage, healthy
-from tests.sim.stories import LONG, WELL, followers, told, wipe
-
-if TYPE_CHECKING:
-    import pytest
+from tests.sim.stories import LONG, WELL, followers, founded, generations, isolate, told, wipe
 
 
 def test_a_joiner_whose_etcd_reaches_no_member_joins_once_it_does(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -22,3 +19,34 @@ def test_a_joiner_whose_etcd_reaches_no_member_joins_once_it_does(monkeypatch: p
         await stage.until(healthy("abc"), WELL, "well")
 
     told("abc", story)
+
+
+def test_who_may_only_read_the_store_leaves_the_founding_to_another() -> None:
+    async def story(stage: Stage) -> None:
+        await stage.until(lambda stage: bool(stage.snapshots), WELL, "backed up")
+
+        stage.store.readers.add("a")
+        for machine in stage.machines.values():
+            wipe(machine)
+        await stage.until(founded(2), WELL, "recovered")
+
+        assert stage.judge.charters[2].by == "b"
+
+    told("abc", story, loses=True)
+
+
+@pytest.mark.parametrize("seconds", [LONG + later for later in (0, 2.5, 5, 7.5)])
+def test_a_sign_of_life_that_stands_still_in_a_full_store_proves_nothing(seconds: float) -> None:
+    """A person shortens the list of a node that is cut off. The others serve on, and cannot say so."""
+
+    async def story(stage: Stage) -> None:
+        await stage.for_seconds(45)
+        alone = followers(stage)[0]
+        isolate(stage, alone.name)
+        stage.store.full, stage.provider.written[alone.name] = True, alone.name
+        await stage.for_seconds(seconds)
+
+        stage.store.full = False
+        await stage.for_seconds(LONG)
+
+    assert generations(told("abc", story)) == [1]
