@@ -354,6 +354,18 @@ def test_a_follower_stops_when_the_leaders_agent_lets_it(said: Says, *, stops: b
     assert isinstance(step, Stop) is stops
 
 
+def test_a_voter_that_runs_behind_a_partition_is_no_heir_to_the_final_snapshot() -> None:
+    """17. b, whose agent is not heard, may be stopping this very moment; c lacks what the two have acknowledged."""
+    o = observation(leading((Says.NOTHING, Seat.VOTER), (Says.VOTER, Seat.SILENT)))
+    cut_off = o.peers["c"]
+    assert isinstance(cut_off, Known)
+    o = replace(o, peers={**o.peers, "c": Known(replace(cut_off.value, serving=False))})
+
+    step = decided(replace(o, intent=replace(o.intent, stopping_since=o.now - POLICY.stop_patience))).step
+
+    assert step == Stop(step.because, then_exit=True, final=True)
+
+
 def test_a_leader_hands_over_to_one_that_stays_before_it_stops() -> None:
     """17. Etcd's own choice may be the next to stop."""
     world = leading((Says.STOPPING, Seat.VOTER), (Says.VOTER, Seat.VOTER), (Says.VOTER, Seat.VOTER))
