@@ -46,7 +46,7 @@ from eco.tls.authority import Authority
 from eco.together import together
 
 if TYPE_CHECKING:
-    from collections.abc import Awaitable, Callable, Iterable
+    from collections.abc import Awaitable, Callable, Iterable, Mapping
 
     from eco.core.model import Id, Loss
     from eco.ports import Store
@@ -72,6 +72,8 @@ _MANIFEST = re.compile(r"snapshots/([0-9]{8})/[0-9a-f]{16}-.+\.json")
 BACKUP = re.compile(rf"{_MANIFEST.pattern}|snapshots/[0-9]+/.+\.db\.zst")
 """Without a charter, data that lacks its manifest is no upload that was cut short: somebody has brought it there."""
 _CHARTER = re.compile(r"charters/([0-9]{8})\.json")
+_ROSTER = re.compile(r"rosters/([0-9]{8})/([0-9]{8})(?:\.confirmed)?\.json")
+_CONFIRMED = ".confirmed.json"
 _GREETING = re.compile(r"greetings/([^/]+)\.json")
 _ORDER = re.compile(r"orders/([0-9]{8})/([0-9]{4})\.json")
 _AUTHORITY = re.compile(r"tls/([0-9]{8})\.json")
@@ -261,19 +263,17 @@ class Registry:
 
     async def _past(self, keys: frozenset[str], charters: tuple[Charter, ...]) -> dict[int, tuple[Voter, ...]]:
         """Every voter that the generations before the newest may have had at their ends, the newest record of each."""
-        newest = _founded(charters)
-        past = {}
-        for charter in charters:
-            if charter.verdict is Verdict.FOUNDS and charter.number < newest:
-                unsettled = _unsettled(keys, charter.number)
-                rosters = await self._all(Roster, unsettled)
-                settled = any(where.removesuffix(".json") + ".confirmed.json" in keys for where in unsettled)
-                voters = [
-                    *(() if settled else charter.founders),
-                    *(voter for roster in rosters for voter in roster.voters),
-                ]
-                past[charter.number] = tuple({voter.member_id: voter for voter in voters}.values())
-        return past
+        newest, logs = _founded(charters), _logs(keys)
+        ended = [charter for charter in charters if charter.verdict is Verdict.FOUNDS and charter.number < newest]
+        return {charter.number: await self._last_voters(charter, logs.get(charter.number, {})) for charter in ended}
+
+    async def _last_voters(self, charter: Charter, log: Mapping[str, int]) -> tuple[Voter, ...]:
+        """Those of one generation, whose rosters and confirmations lie at the keys of `log`."""
+        unsettled = _unsettled(log)
+        rosters = await self._all(Roster, unsettled)
+        settled = any(where.removesuffix(".json") + _CONFIRMED in log for where in unsettled)
+        voters = [*(() if settled else charter.founders), *(voter for roster in rosters for voter in roster.voters)]
+        return tuple({voter.member_id: voter for voter in voters}.values())
 
     async def _has_foreign(self, charters: tuple[Charter, ...]) -> bool:
         """Whether the original's backups are there: once, and anew at every look before a birth."""
@@ -566,11 +566,19 @@ class Registry:
         return answer
 
 
-def _unsettled(keys: frozenset[str], generation: int) -> tuple[str, ...]:
+def _logs(keys: frozenset[str]) -> dict[int, dict[str, int]]:
+    """The keys of rosters and confirmations with their `seq`, by generation. In one pass: a cluster that is switched
+    off every night has a thousand generations in three years, and a look has seconds."""
+    logs: dict[int, dict[str, int]] = {}
+    for named in filter(None, map(_ROSTER.fullmatch, keys)):
+        logs.setdefault(int(named[1]), {})[named[0]] = int(named[2])
+    return logs
+
+
+def _unsettled(log: Mapping[str, int]) -> tuple[str, ...]:
     """The keys of a generation's rosters from the last confirmed one on; of all, where that one is missing."""
-    named = re.compile(rf"rosters/{generation:08}/([0-9]{{8}})(\.confirmed)?\.json")
-    seqs = {where: int(match[1]) for where in keys if (match := named.fullmatch(where)) and not match[2]}
-    confirmed = max((int(match[1]) for where in keys if (match := named.fullmatch(where)) and match[2]), default=0)
+    seqs = {where: seq for where, seq in log.items() if not where.endswith(_CONFIRMED)}
+    confirmed = max((seq for where, seq in log.items() if where not in seqs), default=0)
     last = confirmed if confirmed in seqs.values() else 0
     return tuple(where for where, seq in seqs.items() if seq >= last)
 

@@ -4,10 +4,12 @@ from __future__ import annotations
 
 import asyncio
 import logging
+import time
 
 import pytest
 from msgspec.structs import replace
 
+from eco.agent.look import DEADLINE
 from eco.core.model import Beat, Charter, Loss, Order, Origin, Roster, Verdict, Voter
 from eco.errors import Corrupt, Refused, Unavailable
 from eco.formats import dump
@@ -160,6 +162,21 @@ async def test_the_newest_generation_and_burnt_numbers_are_no_past() -> None:
     burnt = Charter(2, Verdict.BURNS, "n", "", "", (), Origin.NOTHING, "a", "t", "it serves")
     assert (await registry(holding(OWNER, FIRST, burnt)).look()).past == {}
     assert (await registry(holding(OWNER)).look()).past == {}
+
+
+async def test_a_past_of_years_is_gone_through_within_one_look() -> None:
+    """A look that is given up begins anew: what takes longer than one, with every record read, is never known."""
+    charters = [replace(FIRST, number=number) for number in range(1, 2001)]
+    rosters = [roster(charter.number, seq, A, B) for charter in charters for seq in (1, 2)]
+    mine = registry(holding(OWNER, *charters, *rosters, *map(confirmed, rosters)))
+    await mine.look()
+    await mine.greet("newcomer", "n")
+
+    begun = time.process_time()
+    view = await mine.look()
+
+    assert time.process_time() - begun < DEADLINE
+    assert view.past == dict.fromkeys(range(1, 2000), (A, B))
 
 
 async def test_a_roster_of_the_past_that_cannot_be_read_is_not_passed_over() -> None:
