@@ -40,6 +40,9 @@ if TYPE_CHECKING:
 YEARS = timedelta(days=3650)
 """Of an authority's life: it is replaced because somebody wants that, not because it ends."""
 EARLIER = timedelta(days=1)
+RELIEF = timedelta(days=1)
+"""How long before its end an authority that is followed goes. Until then etcd trusts it alone, and would believe nobody
+once it has ended; and restarts in turn need members that believe each other."""
 BEGINS = datetime(2025, 1, 1, tzinfo=UTC)
 """When every authority begins; no clock that is right is behind it."""
 
@@ -100,7 +103,7 @@ def authority(  # noqa: PLR0913 — as many as it has parts
 def successor(  # noqa: PLR0913 — as an authority
     of: Authority, *, by: str, nonce: str, now: float, overlap: float, passphrase: bytes = b"", lock: bytes = b""
 ) -> Authority:
-    """The next authority, for which this one vouches; both count for `overlap` seconds.
+    """The next authority, for which this one vouches; both count for `overlap` seconds, or until it has to go.
 
     `passphrase` opens this one's key, and `lock` encrypts the next one's. Raises as `leaf`.
     """
@@ -110,7 +113,8 @@ def successor(  # noqa: PLR0913 — as an authority
     key = own.public_key()
     if not isinstance(key, ec.EllipticCurvePublicKey):
         raise Bug("authorities have keys of an elliptic curve")
-    return replace(fresh, vouched=_pem(_of_authority(own.subject, key, ends, name, signer)), alone=now + overlap)
+    alone = min(now + overlap, max(now, (ends - RELIEF).timestamp()))
+    return replace(fresh, vouched=_pem(_of_authority(own.subject, key, ends, name, signer)), alone=alone)
 
 
 def locked(of: Authority, passphrase: bytes) -> Authority:

@@ -212,6 +212,16 @@ def test_an_authority_counts_until_a_later_one_is_alone() -> None:
     assert [each.number for each in counting((second, first), time.time() + 2 * DAY)] == [2]
 
 
+@pytest.mark.parametrize("left", [14 * DAY, DAY / 2])
+def test_an_authority_that_is_followed_late_goes_before_it_ends(left: float) -> None:
+    """The alarm comes 14 days before its end, and `eco tls rotate` gives it 30."""
+    first = an_authority()
+
+    second = issuing.successor(first, by="a", nonce="m", now=first.ends - left, overlap=30 * DAY)
+
+    assert counting((first, second), first.ends - DAY / 2) == (second,)
+
+
 def test_an_authority_that_nobody_vouches_for_is_refused() -> None:
     first = an_authority()
     issuing.check_succession(first, a_successor(first))
