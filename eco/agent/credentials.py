@@ -316,9 +316,10 @@ class Credentials:
         """The cluster's authorities: this node's copies, or the registry's.
 
         Without data the registry comes first. Copies may be of a cluster that came to nothing: of stores that were not
-        shared, say, where each node had made an authority of its own.
+        shared, say, where each node had made an authority of its own. A copy that has ended is none: it signs nothing,
+        and an etcd that trusts it believes nobody.
         """
-        mine = copies(self._home)
+        mine = tuple(each for each in copies(self._home) if each.ends > self._wall())
         if mine and lived:
             return mine
         try:

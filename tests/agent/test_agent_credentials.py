@@ -442,6 +442,33 @@ async def test_a_node_that_was_away_for_all_of_it_begins_with_the_old_one_and_fo
     assert numbers(await newcomer.begin()) == ([2], 2)
 
 
+async def test_a_disk_whose_authority_has_ended_meanwhile_awaits_the_next_from_the_store(
+    node: Node, store: MemoryStore
+) -> None:
+    (first,) = (await node.begin()).authorities
+    node.clock.now = first.ends - 10 * DAY
+    await follow(node)
+    store.down, node.clock.now = "no route", first.ends + DAY
+    node.begun_anew()
+    with pytest.raises(Unavailable, match="no route"):
+        await node.begin(lived=True)
+    store.down = ""
+
+    assert numbers(await node.begin(lived=True)) == ([2], 2)
+
+
+async def test_etcd_is_not_started_on_an_authority_that_has_ended_beside_its_successor(node: Node) -> None:
+    (first,) = (await node.begin()).authorities
+    node.clock.now = first.ends - 10 * DAY
+    await follow(node, overlap=5 * DAY)
+    await node.own.compare()
+
+    node.clock.now = first.ends + DAY
+    node.begun_anew()
+
+    assert (await node.begin(lived=True)).trusted.name == "ca-2.crt"
+
+
 async def test_a_rotation_is_taken_up_where_it_was_broken_off(node: Node, tmp_path: Path) -> None:
     """The passphrase cannot be read, say: the old certificate stays in use, also after a restart."""
     own = await node.begin()
