@@ -208,7 +208,10 @@ class Records:
             self._writing.cancel()
 
     def told(self) -> tuple[str, ...]:
-        """What a person should know: a greeting that cannot be written blocks a birth, whose sentence knows no why."""
+        """What a person should know: a greeting that cannot be written blocks a birth, whose sentence knows no why;
+        so does a store that takes no write block a recovery."""
+        if unwritable := self.world.care.facts.unwritable:
+            return (unwritable,)
         fails = self._owes_greeting and self._told
         return (f"my nonce cannot be written into the registry: {self._told}",) if fails else ()
 

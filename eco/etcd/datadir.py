@@ -278,8 +278,7 @@ class EtcdDirectory:
         self._check_same()
         with explained(self._member):
             there = exists(self._member)
-            empty = is_dir(self._member) and not self._member.is_symlink() and not any(self._member.iterdir())
-        if empty:
+        if self._holdings.is_void():
             self._durable.remove_tree(f"{label}.empty", self._member)
         elif there:
             aside = self._free(why)

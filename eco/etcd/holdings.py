@@ -73,6 +73,19 @@ class Holdings:
         with explained(self._path):
             return is_dir(self._path) and (not exists(self._path / "wal") or self._is_unbegun())
 
+    def is_void(self) -> bool:
+        """Whether the directory has nothing, or only a database that nothing was applied to: what an etcd leaves that
+        found nobody to join, at every try."""
+        with explained(self._path), suppress(Corrupt):
+            if not is_dir(self._path) or self._path.is_symlink():
+                return False
+            there = set(self._path.rglob("*"))
+            if there != {self._database, self._database.parent} or any(path.is_symlink() for path in there):
+                return not there
+            read = bolt.read(self._database)
+            return not read.consistent_index and read.revision <= 1
+        return False
+
     def _is_unbegun(self) -> bool:
         """Whether the log ends before its first HardState. Started on that, a founder would know of no voter, for ever:
         they are its first entries, of term 1, which that commits."""

@@ -265,15 +265,12 @@ class Registry:
         """Every voter that the generations before the newest may have had at their ends, the newest record of each."""
         newest, logs = _founded(charters), _logs(keys)
         ended = [charter for charter in charters if charter.verdict is Verdict.FOUNDS and charter.number < newest]
-        return {charter.number: await self._last_voters(charter, logs.get(charter.number, {})) for charter in ended}
-
-    async def _last_voters(self, charter: Charter, log: Mapping[str, int]) -> tuple[Voter, ...]:
-        """Those of one generation, whose rosters and confirmations lie at the keys of `log`."""
-        unsettled = _unsettled(log)
-        rosters = await self._all(Roster, unsettled)
-        settled = any(where.removesuffix(".json") + _CONFIRMED in log for where in unsettled)
-        voters = [*(() if settled else charter.founders), *(voter for roster in rosters for voter in roster.voters)]
-        return tuple({voter.member_id: voter for voter in voters}.values())
+        unsettled = [where for charter in ended for where in _unsettled(logs.get(charter.number, {}))]
+        past = {charter.number: list(charter.founders) for charter in ended}
+        for roster in await self._all(Roster, unsettled):
+            settles = key(roster).removesuffix(".json") + _CONFIRMED in keys
+            past[roster.generation] = [*(() if settles else past[roster.generation]), *roster.voters]
+        return {number: tuple({v.member_id: v for v in voters}.values()) for number, voters in past.items()}
 
     async def _has_foreign(self, charters: tuple[Charter, ...]) -> bool:
         """Whether the original's backups are there: once, and anew at every look before a birth."""

@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING
 
 import pytest
 
+from eco.core.policy import Policy
 from tests.e2e.chronicle import generations
 from tests.e2e.gateway import PEER_PORT
 from tests.e2e.partitions import (
@@ -37,14 +38,14 @@ from tests.e2e.partitions import (
     term,
 )
 from tests.e2e.patience import CROWDED, eventually, throughout
-from tests.e2e.recovery import both_convict, make_fragile, others, snapshots, unclaimed
+from tests.e2e.recovery import both_convict, destroy, make_fragile, others, snapshots, unclaimed
 from tests.e2e.scenes import Scene
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
 
     from tests.e2e.chronicle import Chronicle
-    from tests.e2e.harness import Fleet
+    from tests.e2e.harness import Fleet, Node
     from tests.e2e.netns import Network, Way
 
 pytestmark = pytest.mark.long
@@ -113,6 +114,24 @@ def test_a_follower_cut_off_for_longer_waits_and_takes_no_snapshot_row18(eager: 
     assert not [file for file in newer if file.name.endswith(f"-{lost.name}.db.zst")]
     unharmed.check(healed, within=1)
     assert eager.ledger.failures(unharmed.since, except_through=[lost.address]) == []
+
+
+def test_a_joiner_whose_peer_port_is_cut_tries_on_and_fills_no_disk(eager: Parted) -> None:
+    joiner = eager.followers()[0]
+    eager.expect_panics("cannot fetch")
+
+    destroy([joiner])
+    eager.cut(apart([joiner], others(eager, joiner), port=PEER_PORT), "the joiner's peer port")
+    joiner.revive()
+    eventually(lambda: starts(joiner) > Policy().give_up_starts, 120, "it tries on", explain=eager.picture)
+    eager.heal()
+
+    eager.healthy(60)
+    assert not (joiner.data / "eco" / "old").exists()
+
+
+def starts(node: Node) -> int:
+    return sum(entry["step"] == "Start" and entry["outcome"] == "begins" for entry in node.journal())
 
 
 # ---------------------------------------------------------------- row 19: the leader is cut off

@@ -1306,8 +1306,8 @@ FOUND = (
     mutant(
         "found: a founder that has given up keeps its successors waiting",
         "eco/core/lifecycle.py",
-        " and not view.leaving:",
-        ":",
+        "view.leaving or process.exit",
+        "process.exit",
         "tests/sim/test_surplus_nodes.py::test_founders_whose_etcd_never_started_make_way_for_those_with_better_flags",
     ),
     mutant(
@@ -1477,5 +1477,19 @@ FOUND = (
         "told[name] for name in holders",
         "told[name] for name in told",
         "tests/sim/test_removed_members.py::test_a_survivor_whose_data_gives_nothing_does_not_end_the_wait",
+    ),
+    mutant(
+        "found: a store that takes no writes is watched",
+        "eco/core/memory.py",
+        'view.registry is None or view.o.upkeep.unwritable != ""',
+        "view.registry is None",
+        "tests/sim/test_unwritable_stores.py::test_a_sign_of_life_that_stands_still_in_a_full_store_proves_nothing",
+    ),
+    mutant(
+        "found: who does not serve is an heir",
+        "eco/core/stopping.py",
+        " and view.reports[name].serving}",
+        "}",
+        "tests/core/test_traces.py::test_a_voter_that_runs_behind_a_partition_is_no_heir_to_the_final_snapshot",
     ),
 )

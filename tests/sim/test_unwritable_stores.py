@@ -1,24 +1,15 @@
-"""One port is cut and not the others, or the store is read and not written."""
+"""A store that is read, and takes no writes."""
 
 from __future__ import annotations
 
+from typing import TYPE_CHECKING
+
 import pytest
 
-from eco.sim.etcd import Files
-from eco.sim.stage import CUT_OFF, Stage, healthy
 from tests.sim.stories import LONG, WELL, followers, founded, generations, isolate, told, wipe
 
-
-def test_a_joiner_whose_etcd_reaches_no_member_joins_once_it_does(monkeypatch: pytest.MonkeyPatch) -> None:
-    async def story(stage: Stage) -> None:
-        with monkeypatch.context() as patched:
-            patched.setattr(stage, "_joining", lambda *_: (Files("", ""), CUT_OFF))
-            wipe(followers(stage)[0])
-            await stage.for_seconds(LONG)
-
-        await stage.until(healthy("abc"), WELL, "well")
-
-    told("abc", story)
+if TYPE_CHECKING:
+    from eco.sim.stage import Stage
 
 
 def test_who_may_only_read_the_store_leaves_the_founding_to_another() -> None:
@@ -45,6 +36,8 @@ def test_a_sign_of_life_that_stands_still_in_a_full_store_proves_nothing(seconds
         isolate(stage, alone.name)
         stage.store.full, stage.provider.written[alone.name] = True, alone.name
         await stage.for_seconds(seconds)
+        assert alone.agent is not None
+        assert "the store takes no write" in alone.agent.loop.records.told()[0]
 
         stage.store.full = False
         await stage.for_seconds(LONG)
