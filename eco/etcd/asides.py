@@ -3,6 +3,7 @@
 They never change, so a log is read once, and what it says lies beside it from then on in `reach.json`: a start does
 not wait for old logs. That file counts only while the log's files are those it was written of; whatever is wrong with
 it, the log is read again. A data set that cannot be read is told with what is wrong, and never left out.
+What an etcd leaves that ends in its first moments is none: it held nothing where it lay, and holds nothing here.
 """
 
 from __future__ import annotations
@@ -18,10 +19,10 @@ from eco.core.model import DATABASE, MEMBER, DataSet, Stamp
 from eco.errors import Corrupt, Unavailable
 from eco.etcd import bolt, salvage, wal
 from eco.etcd.durable import exists
+from eco.etcd.holdings import has_lived, is_unbegun, version
 from eco.formats import dump, parse
 
 if TYPE_CHECKING:
-    import os
     from collections.abc import Mapping
     from pathlib import Path
 
@@ -53,12 +54,6 @@ def look(old: Path, holder: str, known: Mapping[str, Aside], durable: Durable) -
         return dict(known) or {"": _unread(holder, "", fault)}
     read = {name: aside for name, aside in known.items() if aside.read_of}
     return {name: read.get(name) or _read(old / name, holder, durable) for name in names}
-
-
-def version(path: Path) -> tuple[str, int, int, int]:
-    """What tells a file from what it was before. Raises `OSError`."""
-    stat: os.stat_result = path.stat()
-    return path.name, stat.st_size, stat.st_mtime_ns, stat.st_ino
 
 
 def _holds(member: Path) -> bool:
@@ -101,9 +96,11 @@ def _remembered(file: Path) -> Aside | None:
 
 def _judged(path: Path, holder: str, raw: bytes) -> Aside:
     """Hold its log against its stamp."""
-    log = wal.read(path / "member" / "wal")
+    log, database = wal.read(path / MEMBER / "wal"), path / MEMBER / DATABASE
+    if is_unbegun(log, database) or not (wal.segments_if_any(path / MEMBER / "wal") or has_lived(database)):
+        return Aside(DataSet(holder, path.name, 0, "", 0, 0))
     try:
-        read = bolt.read(path / MEMBER / DATABASE)
+        read = bolt.read(database)
     except (OSError, Corrupt) as fault:
         _logger.debug("The log of %s counts alone: %s", path, fault)
     else:

@@ -278,7 +278,8 @@ class EtcdDirectory:
         self._check_same()
         with explained(self._member):
             there = exists(self._member)
-        if self._holdings.is_void():
+            empty = is_dir(self._member) and not self._member.is_symlink() and not any(self._member.iterdir())
+        if empty:
             self._durable.remove_tree(f"{label}.empty", self._member)
         elif there:
             aside = self._free(why)

@@ -20,7 +20,6 @@ from msgspec.structs import replace
 from eco.core.model import DATABASE, Data
 from eco.errors import Corrupt, Unavailable
 from eco.etcd import bolt, salvage, wal
-from eco.etcd.asides import version
 from eco.etcd.durable import exists, explained, is_dir
 
 if TYPE_CHECKING:
@@ -71,27 +70,9 @@ class Holdings:
         """Whether the directory is there without that of the log, which etcd renames into its place with the first
         segment in it, before it talks to anybody (`Create` in server/storage/wal/wal.go); or nothing was logged."""
         with explained(self._path):
-            return is_dir(self._path) and (not exists(self._path / "wal") or self._is_unbegun())
-
-    def is_void(self) -> bool:
-        """Whether the directory has nothing, or only a database that nothing was applied to: what an etcd leaves that
-        found nobody to join, at every try."""
-        with explained(self._path), suppress(Corrupt):
-            if not is_dir(self._path) or self._path.is_symlink():
-                return False
-            there = set(self._path.rglob("*"))
-            if there != {self._database, self._database.parent} or any(path.is_symlink() for path in there):
-                return not there
-            read = bolt.read(self._database)
-            return not read.consistent_index and read.revision <= 1
-        return False
-
-    def _is_unbegun(self) -> bool:
-        """Whether the log ends before its first HardState. Started on that, a founder would know of no voter, for ever:
-        they are its first entries, of term 1, which that commits."""
-        log = self._found.log
-        bare = log.member_id and not (log.damage or log.term or log.last_term > 1 or log.snapshot_index)
-        return bool(bare) and not self._has_lived()
+            return is_dir(self._path) and (
+                not exists(self._path / "wal") or is_unbegun(self._found.log, self._database)
+            )
 
     def look(self, *, running: bool, whole: bool) -> tuple[Data, Findings]:
         """What is there; while etcd runs, what was read before still stands. `whole`: every entry of the log is read.
@@ -104,7 +85,7 @@ class Holdings:
             return (Data.PRESENT if self.is_there() else Data.ABSENT), found
         with explained(directory):
             segments = wal.segments_if_any(directory)
-            if not segments and not self._has_lived():
+            if not segments and not has_lived(self._database):
                 self.forget()
                 return Data.ABSENT, self._found
             files = (*segments, *([self._database] if exists(self._database) else []))
@@ -112,7 +93,7 @@ class Holdings:
             if state != self._found.state:
                 self._found = self._judged(state, wal.read(directory, whole=whole))
                 self._found = self._with_sent(self._found) if whole else self._found
-            if self._is_unbegun():
+            if is_unbegun(self._found.log, self._database):
                 return Data.ABSENT, Findings()
         return (Data.DAMAGED if self._found.log.damage else Data.PRESENT), self._found
 
@@ -132,20 +113,6 @@ class Holdings:
                 if path.is_symlink() and (not exists(path) or (used and is_dir(path) and _is_bare(path))):
                     lacks = f"{path} is a link to {path.readlink()}, where nothing of etcd is"
                     raise Unavailable(f"{lacks}: mount that disk; or remove the link, if it is lost")
-
-    def _has_lived(self) -> bool:
-        """Tell whether anything was ever applied to etcd's database.
-
-        etcd makes the database before the log: when it is killed in its very first moments, the
-        one is there without the other, and nothing is lost. The first applied entry writes the
-        key below, and of one that does not open its size tells: one so young is small.
-        """
-        if not exists(self._database):
-            return False
-        with suppress(Corrupt):
-            read = bolt.read(self._database)
-            return read.consistent_index > 0 or read.revision > 1
-        return self._database.stat().st_size > _YOUNGEST_DATABASE or b"consistent_index" in self._database.read_bytes()
 
     def _judged(self, state: object, log: wal.Log) -> Findings:
         """Hold the log against the database. One that cannot be read is etcd's to judge; but it would take none for an
@@ -186,6 +153,34 @@ class Holdings:
         if not index or exists(self._database.with_name(f"{index:016x}{SENT}")):
             return ""
         return f"the database is missing, empty or another's, and the log may lack what came up to entry {index}"
+
+
+def version(path: Path) -> tuple[str, int, int, int]:
+    """What tells a file from what it was before. Raises `OSError`."""
+    stat = path.stat()
+    return path.name, stat.st_size, stat.st_mtime_ns, stat.st_ino
+
+
+def is_unbegun(log: wal.Log, database: Path) -> bool:
+    """Whether the log ends before its first HardState. Started on that, a founder would know of no voter, for ever:
+    they are its first entries, of term 1, which that commits. Raises `OSError`."""
+    bare = log.member_id and not (log.damage or log.term or log.last_term > 1 or log.snapshot_index)
+    return bool(bare) and not has_lived(database)
+
+
+def has_lived(database: Path) -> bool:
+    """Tell whether anything was ever applied to etcd's database. Raises `OSError`.
+
+    etcd makes the database before the log: when it is killed in its very first moments, the
+    one is there without the other, and nothing is lost. The first applied entry writes the
+    key below, and of one that does not open its size tells: one so young is small.
+    """
+    if not exists(database):
+        return False
+    with suppress(Corrupt):
+        read = bolt.read(database)
+        return read.consistent_index > 0 or read.revision > 1
+    return database.stat().st_size > _YOUNGEST_DATABASE or b"consistent_index" in database.read_bytes()
 
 
 def _is_bare(directory: Path) -> bool:

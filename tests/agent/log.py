@@ -13,15 +13,17 @@ if TYPE_CHECKING:
 METADATA, ENTRY, STATE, CRC, SNAPSHOT = range(1, 6)
 
 
-def write_log(directory: Path, member: str, cluster: str, *, begun: bool = True) -> None:
-    """Write the log of this member (ids in hex) into `directory`, unless there is one; not `begun`, its head alone."""
+def write_log(directory: Path, member: str, cluster: str, *, begun: bool = True, founders: int = 0) -> None:
+    """Write the log of this member (ids in hex) into `directory`, unless there is one; not `begun`, its head alone,
+    and the entries that name its `founders`."""
     if directory.is_dir():
         return
     identity = fields(int(member, 16), int(cluster, 16))
     mark, entry = fields(0, 0) + b"\x1a\x02\x08\x01", fields(0, 2, 1) + b"\x22\x01x"
     records = ((METADATA, identity), (SNAPSHOT, mark), (ENTRY, entry), (STATE, fields(2, 0, 1)))
+    first = ((ENTRY, fields(1, 1, index) + b"\x22\x01x") for index in range(1, founders + 1))
     crc, segment = 0, framed(CRC, 0, b"")
-    for kind, data in records if begun else records[:2]:
+    for kind, data in records if begun else (*records[:2], *first):
         crc = extend(crc, data)
         segment += framed(kind, crc, data)
     directory.mkdir(parents=True)

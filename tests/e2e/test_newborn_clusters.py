@@ -2,8 +2,12 @@
 
 from __future__ import annotations
 
+import resource
 import shutil
+import sys
 from typing import TYPE_CHECKING
+
+import pytest
 
 from eco.etcd import wal
 from tests.agent.log import write_log
@@ -126,6 +130,25 @@ def test_a_founder_whose_first_entries_never_reached_the_disk_is_born_all_the_sa
     fleet.extra = QUICK
     for node in fleet.nodes.values():
         fleet.configure(node)
+    fleet.start()
+
+    fleet.healthy(within=60)
+
+
+@pytest.mark.skipif(sys.platform != "linux", reason="only Linux limits another process")
+def test_a_birth_that_had_no_room_for_the_log_needs_no_word_but_more_room(new_fleet: Callable[..., Fleet]) -> None:
+    """etcd makes its database, and then 64 MB of log."""
+    fleet = new_fleet("ab")
+    fleet.group.tell("a", {"a": fleet["a"].address}, 3)
+    fleet.start()
+    for node in fleet.nodes.values():
+        assert node.pid is not None
+        resource.prlimit(node.pid, resource.RLIMIT_FSIZE, (32 << 20, resource.RLIM_INFINITY))
+    fleet.expect_panics("panic|fatal|goroutine")
+    fleet.group.publish()
+    eventually(lambda: all(any(node.data.glob("eco/old/*/member")) for node in fleet.nodes.values()), 30, "it fails")
+
+    power_off(fleet.nodes.values())
     fleet.start()
 
     fleet.healthy(within=60)

@@ -17,6 +17,8 @@ from eco.etcd.client import EtcdClient
 from eco.etcd.datadir import EtcdDirectory
 from eco.etcd.volume import identity
 from tests.agent.log import write_log
+from tests.agent.world import write
+from tests.etcd.bbolt import File, inline
 from tests.etcd.servers import Server, founders, serving
 from tests.small_disks import needs_mount, small_disk
 
@@ -528,9 +530,22 @@ def test_a_log_that_was_never_made_is_told_from_one_that_was_deleted(
     assert not data.look(running=False).stillborn
 
 
-def test_a_log_without_its_first_entries_is_none(data: EtcdDirectory) -> None:
+def test_a_database_that_never_had_a_log_is_no_data_set_where_it_is_set_aside(data: EtcdDirectory) -> None:
     data.stamp("start.stamp", MINE)
-    write_log(data.path / "member" / "wal", "a", "c", begun=False)
+    unused = File()
+    unused.put_root({b"meta": inline()})
+    write(data.path / "member" / "snap" / "db", unused.raw())
+    assert data.look(running=False).stillborn
+
+    data.set_aside("aside", "unborn", replace(MINE, started=False))
+
+    assert data.look(running=False).aside == ()
+
+
+@pytest.mark.parametrize("founders", [0, 3])
+def test_a_log_without_its_first_entries_is_none(data: EtcdDirectory, founders: int) -> None:
+    data.stamp("start.stamp", MINE)
+    write_log(data.path / "member" / "wal", "a", "c", begun=False, founders=founders)
 
     disk = data.look(running=False)
 

@@ -704,7 +704,7 @@ FOUND = (
     mutant(
         "found: a log without entries counts as data",
         "eco/etcd/holdings.py",
-        "return bool(bare) and not self._has_lived()",
+        "return bool(bare) and not has_lived(database)",
         "return False",
         "tests/etcd/test_datadir.py::test_a_log_without_its_first_entries_is_none",
     ),
