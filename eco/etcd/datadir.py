@@ -190,7 +190,8 @@ class EtcdDirectory:
         """Rename `member/`, if there is one, into `eco/old/` with a copy of its stamp, then write `then`.
 
         After a crash in the middle, the same call does the rest; at worst a directory with nothing
-        but a copy of the stamp is left over.
+        but a copy of the stamp is left over. A log without any entry is removed instead: it takes 64 MB, and a learner
+        that its leader cannot reach leaves one every half a minute.
         """
         self._move_aside(label, why)
         self.stamp(f"{label}.stamp", then)
@@ -279,7 +280,7 @@ class EtcdDirectory:
         with explained(self._member):
             there = exists(self._member)
             empty = is_dir(self._member) and not self._member.is_symlink() and not any(self._member.iterdir())
-        if empty:
+        if empty or (there and self._holdings.is_void()):
             self._durable.remove_tree(f"{label}.empty", self._member)
         elif there:
             aside = self._free(why)
@@ -294,7 +295,7 @@ class EtcdDirectory:
         self._holdings.forget()
 
     def _clear(self, label: str, then: Stamp | None) -> None:
-        """Remove the side directories but that of `then`. This is all that is ever removed with what is in it."""
+        """Remove the side directories but that of `then`. No other data is ever removed."""
         kept = str(then.side.number) if then and then.side else ""
         with explained(self._next):
             there = sorted(self._next.iterdir()) if is_dir(self._next) and not self._next.is_symlink() else []

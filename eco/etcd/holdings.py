@@ -11,6 +11,7 @@ from __future__ import annotations
 import fcntl
 import logging
 import os
+import re
 from contextlib import suppress
 from typing import TYPE_CHECKING
 
@@ -34,6 +35,8 @@ SENT = ".snap.db"
 """How the name of a database ends that a leader has sent, until it is put in its place."""
 
 _YOUNGEST_DATABASE = 1 << 20
+_AT_FIRST = re.compile(r"snap/(db|tmp\d+)|wal/(0{16}-0{16}\.wal|[01]\.tmp)")
+"""The files that etcd makes before it has any entry, and what has come so far of a leader's database."""
 
 
 class Findings(Struct, frozen=True):
@@ -73,6 +76,17 @@ class Holdings:
             return is_dir(self._path) and (
                 not exists(self._path / "wal") or is_unbegun(self._found.log, self._database)
             )
+
+    def is_void(self) -> bool:
+        """Whether there is a sound log without any entry, a database to which nothing was applied, and nothing else:
+        what a learner has that was sent nothing. Raises `Unavailable`."""
+        with explained(self._path):
+            paths = [self._path, *self._path.rglob("*")]
+            files = {path.relative_to(self._path).as_posix() for path in paths if not is_dir(path)}
+            if any(path.is_symlink() for path in paths) or not all(map(_AT_FIRST.fullmatch, files)):
+                return False
+            log = wal.read(self._path / "wal")
+            return not (log.damage or log.last_index or log.snapshot_index or has_lived(self._database))
 
     def look(self, *, running: bool, whole: bool) -> tuple[Data, Findings]:
         """What is there; while etcd runs, what was read before still stands. `whole`: every entry of the log is read.

@@ -50,6 +50,13 @@ def fill(path: Path) -> None:
     (snap / "db").write_bytes(b"consistent_index: all that was acknowledged")
 
 
+def unused() -> bytes:
+    """A database to which nothing was applied."""
+    file = File()
+    file.put_root({b"meta": inline()})
+    return file.raw()
+
+
 def kept(path: Path) -> list[bytes]:
     """The databases that are still anywhere below `path`."""
     return [file.read_bytes() for file in path.rglob("db")]
@@ -204,6 +211,27 @@ def test_data_is_set_aside_as_often_as_it_takes(data: EtcdDirectory) -> None:
         data.set_aside("aside", "again", NEXT)
 
     assert len(kept(data.path / "eco" / "old")) == 3
+
+
+def test_a_learner_that_was_sent_nothing_leaves_nothing_behind(data: EtcdDirectory) -> None:
+    data.stamp("test", MINE)
+    write_log(data.path / "member" / "wal", "a", "c", begun=False)
+    write(data.path / "member" / "snap" / "db", unused())
+
+    data.set_aside("aside", "rejoin", NEXT)
+
+    assert [path.name for path in data.path.rglob("*") if path.name in {"member", "old"}] == []
+
+
+@pytest.mark.parametrize("more", ["snap/db", "snap/0000000000000009.snap.db", "wal/1.wal.broken", "mine.db"])
+def test_whatever_lies_beside_a_log_without_entries_is_kept(data: EtcdDirectory, more: str) -> None:
+    data.stamp("test", MINE)
+    write_log(data.path / "member" / "wal", "a", "c", begun=False)
+    write(data.path / "member" / more, b"consistent_index: all that was acknowledged")
+
+    data.set_aside("aside", "rejoin", NEXT)
+
+    assert len(list(data.path.glob(f"eco/old/*/member/{more}"))) == 1
 
 
 def test_setting_nothing_aside_begins_an_empty_data_set(data: EtcdDirectory) -> None:
@@ -532,9 +560,7 @@ def test_a_log_that_was_never_made_is_told_from_one_that_was_deleted(
 
 def test_a_database_that_never_had_a_log_is_no_data_set_where_it_is_set_aside(data: EtcdDirectory) -> None:
     data.stamp("start.stamp", MINE)
-    unused = File()
-    unused.put_root({b"meta": inline()})
-    write(data.path / "member" / "snap" / "db", unused.raw())
+    write(data.path / "member" / "snap" / "db", unused())
     assert data.look(running=False).stillborn
 
     data.set_aside("aside", "unborn", replace(MINE, started=False))

@@ -709,6 +709,13 @@ FOUND = (
         "tests/etcd/test_datadir.py::test_a_log_without_its_first_entries_is_none",
     ),
     mutant(
+        "found: a database that never had a log counts as data where it is set aside",
+        "eco/etcd/asides.py",
+        "if is_unbegun(log, database) or not (",
+        "if is_unbegun(log, database) and not (",
+        "tests/etcd/test_datadir.py::test_a_database_that_never_had_a_log_is_no_data_set_where_it_is_set_aside",
+    ),
+    mutant(
         "found: a link to a bare mount point counts as wiped",
         "eco/etcd/holdings.py",
         "(used and is_dir(path)",
