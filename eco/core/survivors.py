@@ -170,8 +170,8 @@ def is_last_word(view: View, snapshot: Snapshot) -> bool:
 
 
 def ruins(view: View) -> list[str]:
-    """Whose data directory holds damaged data."""
-    mine = {view.o.me} if view.spoiled else set()
+    """Whose data directory holds data although there is no best data: it is damaged, or set aside and of no use."""
+    mine = {view.o.me} if view.spoiled or (view.disk is not None and view.disk.aside) else set()
     return sorted(mine | {name for name, report in view.reports.items() if report.holding is Holding.DAMAGED})
 
 

@@ -8,7 +8,7 @@ from eco.core.decision import Situation
 from eco.sim.script_deeds import RIGHT, WRONG
 from eco.sim.stage import Provider, Stage, healthy
 from eco.sim.store import Objects
-from tests.sim.stories import BORN, INSTANT, LONG, SEED, WELL, holds, mount_late, played, serving, told, wipe
+from tests.sim.stories import BORN, INSTANT, LONG, SEED, WELL, holds, mount_late, order, played, serving, told, wipe
 
 
 @pytest.mark.parametrize("identity", ["staging", ""])
@@ -189,3 +189,33 @@ def test_what_may_be_part_of_a_snapshot_forbids_an_empty_cluster_and_is_named(ke
         assert f"{key} is no whole snapshot" in stage.scene()
 
     played(stage, story)
+
+
+def test_who_has_only_data_set_aside_that_cannot_be_read_tells_how_to_give_it_up() -> None:
+    stage = Stage(SEED, "a")
+    stage.store.records_only = True
+    machine = stage.machines["a"]
+
+    async def story() -> None:
+        stage.start()
+        await stage.until(healthy("a"), BORN, "born")
+        await stage.for_seconds(60)
+        machine.lose_power()
+        assert machine.volume.files is not None
+        machine.volume.files.unstartable = True
+        machine.power_on()
+        await stage.until(lambda _: bool(machine.volume.asides), WELL, "recovered")
+        await stage.until(healthy("a"), WELL, "well")
+
+        machine.lose_power()
+        machine.volume.files = None
+        for aside in machine.volume.asides.values():
+            aside.files.rotten = True
+        machine.power_on()
+        await stage.for_seconds(LONG)
+        await order(stage, 3, accept_data_loss=True)
+        await stage.for_seconds(LONG)
+
+        assert "to give up the unreadable data of a, stop eco there and move the data directory away" in stage.scene()
+
+    played(stage, story, loses=True)
