@@ -190,8 +190,8 @@ class EtcdDirectory:
         """Rename `member/`, if there is one, into `eco/old/` with a copy of its stamp, then write `then`.
 
         After a crash in the middle, the same call does the rest; at worst a directory with nothing
-        but a copy of the stamp is left over. A log without any entry is removed instead: it takes 64 MB, and a learner
-        that its leader cannot reach leaves one every half a minute.
+        but a copy of the stamp is left over. What is known to hold nothing is removed instead: a learner that its
+        leader cannot reach leaves 64 MB of it every half a minute.
         """
         self._move_aside(label, why)
         self.stamp(f"{label}.stamp", then)
@@ -279,8 +279,7 @@ class EtcdDirectory:
         self._check_same()
         with explained(self._member):
             there = exists(self._member)
-            empty = is_dir(self._member) and not self._member.is_symlink() and not any(self._member.iterdir())
-        if empty or (there and self._holdings.is_void()):
+        if there and self._holdings.is_void():
             self._durable.remove_tree(f"{label}.empty", self._member)
         elif there:
             aside = self._free(why)

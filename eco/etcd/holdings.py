@@ -78,15 +78,19 @@ class Holdings:
             )
 
     def is_void(self) -> bool:
-        """Whether there is a sound log without any entry, a database to which nothing was applied, and nothing else:
-        what a learner has that was sent nothing. Raises `Unavailable`."""
-        with explained(self._path):
+        """Whether the directory has no more than a database to which nothing was applied, and a log without any entry,
+        both sound: what a joiner leaves that reached nobody, or was sent nothing. Raises `Unavailable`."""
+        with explained(self._path), suppress(Corrupt):
             paths = [self._path, *self._path.rglob("*")]
             files = {path.relative_to(self._path).as_posix() for path in paths if not is_dir(path)}
             if any(path.is_symlink() for path in paths) or not all(map(_AT_FIRST.fullmatch, files)):
                 return False
-            log = wal.read(self._path / "wal")
-            return not (log.damage or log.last_index or log.snapshot_index or has_lived(self._database))
+            log = wal.read(self._path / "wal") if self.is_there() else wal.Log()
+            read = bolt.read(self._database) if exists(self._database) else bolt.Database()
+            return not (
+                log.damage or log.last_index or log.snapshot_index or read.consistent_index or read.revision > 1
+            )
+        return False
 
     def look(self, *, running: bool, whole: bool) -> tuple[Data, Findings]:
         """What is there; while etcd runs, what was read before still stands. `whole`: every entry of the log is read.

@@ -213,9 +213,11 @@ def test_data_is_set_aside_as_often_as_it_takes(data: EtcdDirectory) -> None:
     assert len(kept(data.path / "eco" / "old")) == 3
 
 
-def test_a_learner_that_was_sent_nothing_leaves_nothing_behind(data: EtcdDirectory) -> None:
+@pytest.mark.parametrize("has_log", [False, True])
+def test_a_learner_that_was_sent_nothing_leaves_nothing_behind(data: EtcdDirectory, *, has_log: bool) -> None:
     data.stamp("test", MINE)
-    write_log(data.path / "member" / "wal", "a", "c", begun=False)
+    if has_log:
+        write_log(data.path / "member" / "wal", "a", "c", begun=False)
     write(data.path / "member" / "snap" / "db", unused())
 
     data.set_aside("aside", "rejoin", NEXT)
@@ -232,6 +234,15 @@ def test_whatever_lies_beside_a_log_without_entries_is_kept(data: EtcdDirectory,
     data.set_aside("aside", "rejoin", NEXT)
 
     assert len(list(data.path.glob(f"eco/old/*/member/{more}"))) == 1
+
+
+def test_a_database_that_cannot_be_read_is_not_taken_to_hold_nothing(data: EtcdDirectory) -> None:
+    data.stamp("test", MINE)
+    write(data.path / "member" / "snap" / "db", b"garbage")
+
+    data.set_aside("aside", "rejoin", NEXT)
+
+    assert kept(data.path / "eco" / "old") == [b"garbage"]
 
 
 def test_setting_nothing_aside_begins_an_empty_data_set(data: EtcdDirectory) -> None:
@@ -561,10 +572,12 @@ def test_a_log_that_was_never_made_is_told_from_one_that_was_deleted(
 def test_a_database_that_never_had_a_log_is_no_data_set_where_it_is_set_aside(data: EtcdDirectory) -> None:
     data.stamp("start.stamp", MINE)
     write(data.path / "member" / "snap" / "db", unused())
+    write(data.path / "member" / "wal.tmp" / "0000000000000000-0000000000000000.wal", b"")
     assert data.look(running=False).stillborn
 
     data.set_aside("aside", "unborn", replace(MINE, started=False))
 
+    assert kept(data.path / "eco" / "old") == [unused()]
     assert data.look(running=False).aside == ()
 
 
