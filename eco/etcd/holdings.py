@@ -86,7 +86,7 @@ class Holdings:
             if any(path.is_symlink() for path in paths) or not all(map(_AT_FIRST.fullmatch, files)):
                 return False
             log = wal.read(self._path / "wal") if self.is_there() else wal.Log()
-            read = bolt.read(self._database) if exists(self._database) else bolt.Database()
+            read = bolt.read(self._database) if exists(self._database) else bolt.Database(revision=1)
             return not (
                 log.damage or log.last_index or log.snapshot_index or read.consistent_index or read.revision > 1
             )

@@ -259,7 +259,7 @@ class Directory:
         if files.log is None or stamp is None:
             return
         place = f"{len(volume.asides) + 1:03}-g{stamp.generation}-{why.partition(' ')[0].lower() if why else 'unsaid'}"
-        data = DataSet(self.host.name, place, stamp.generation, stamp.incarnation, *files.log.rank)
+        data = DataSet(self.host.name, place, stamp.generation, stamp.incarnation, *files.log.rank, files.damage)
         volume.asides[place] = Aside(data, files, stamp.cluster, stamp.registry_id)
 
     def _clear(self, label: str, then: Stamp | None) -> None:

@@ -155,10 +155,12 @@ class Process:
     since: float
     up: bool = False
     served: bool = False
-    """It has had a leader since it was started: before that it answers nobody."""
+    """It has had a leader since it was started, and a log: before that it answers nobody."""
     heard: Id = ""
     """The last leader that it had. A learner never stands for election, so that it names a dead one for ever (raft.go,
     tickElection)."""
+    listed: Mapping[Id, Member] = field(default_factory=dict)
+    """The members when it last had one."""
     setup: Setup | None = None
     renewals: int = 0
     mistrusts: bool = False
@@ -252,6 +254,18 @@ class Cluster:
         lead = self.leads()
         member = process.files.member
         return lead if lead is not None and member in self.members and self.linked(lead, member) else None
+
+    def listed(self, process: Process) -> Mapping[Id, Member]:
+        """The members as this process knows them: without a leader it hears of no change."""
+        return self.members if self.led(process) is not None else process.listed
+
+    def rejects(self, process: Process) -> bool:
+        """Whether it hears a member that has applied its removal: any tells it so, with or without a leader."""
+        member = process.files.member
+        if member in self.members:
+            return False
+        knowing = (other for i in self.members if (other := self.up(i)) and member in other.files.removed)
+        return any(self.hear(process.machine, other.machine) for other in (self.leads(), *knowing) if other)
 
     # ------------------------------------------------------------ what happens
 
@@ -349,7 +363,8 @@ class Cluster:
                 self._append(follower.files, files.log, now)
         self._commit(files.log)
         for process in (lead, *followers):
-            process.served, process.heard = True, self.leader
+            process.served |= process.files.log is not None
+            process.heard, process.listed = self.leader, dict(self.members)
             self._apply(process.files, at_once=process is lead or self.rng.random() < APPLIES)
 
     def _publish(self, lead: Process) -> None:
@@ -401,7 +416,7 @@ class Cluster:
         return files.log if self.committed.holds(files.log) else files.applied
 
     def apply_members(self, files: Files) -> None:
-        """Who votes, and who was removed: a member that ends over its own removal has applied that, too."""
+        """Who votes, and who was removed."""
         files.voters = {i: m.peer_urls for i, m in self.members.items() if not m.is_learner}
         files.removed = self.removed
 

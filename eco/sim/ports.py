@@ -26,6 +26,7 @@ from eco.core.model import (
 from eco.core.setups import renewals
 from eco.errors import Bug, Corrupt, Refused, Unavailable
 from eco.etcd import ids
+from eco.etcd.client import LOOK
 from eco.etcd.extract import Extracted, How
 from eco.etcd.restore import BUMP, Restored
 from eco.sim.database import flipped
@@ -196,15 +197,15 @@ class StageEtcd(Port):
         """As `EtcdApi.status`."""
         cluster, process = await self._answering(urls)
         member, applied = process.files.member, process.files.applied
-        lead, one = cluster.led(process), cluster.members.get(member)
-        index = applied.index if applied is not None else 0
+        lead, one = cluster.led(process), cluster.listed(process).get(member)
+        index, known = applied.index if applied is not None else 0, cluster.flushed(process)
         is_learner = one is not None and one.is_learner
         status = MemberStatus(
             member_id=member,
             cluster_id=cluster.id,
             leader=cluster.leader if lead is not None else process.heard if is_learner else "",
-            term=cluster.term,
-            raft_index=cluster.committed.index if lead is not None else index,
+            term=cluster.term if lead is process else applied.term if applied is not None else 0,
+            raft_index=known.index if known is not None else 0,
             applied_index=index,
             revision=applied.revision if applied is not None else 0,
             is_learner=is_learner,
@@ -218,22 +219,23 @@ class StageEtcd(Port):
 
     async def members(self, urls: Sequence[str], *, linearizable: bool) -> tuple[Member, ...]:
         """As `EtcdApi.members`."""
-        cluster, process = await self._answering(urls)
+        cluster, process = await self._voting(urls)
         if linearizable and cluster.led(process) is None:
-            await self._silence(ONE_ANSWER)
-        listed = _sorted(cluster)
+            await self._silence(LOOK)
+        listed = _sorted(cluster.listed(process))
         await self._return(process.machine, ONE_ANSWER)
         return listed
 
     async def readable(self, urls: Sequence[str]) -> bool:
         """As `EtcdApi.readable`."""
-        cluster, process = await self._answering(urls)
-        one = cluster.members.get(process.files.member)
-        if cluster.led(process) is None:
-            await asyncio.sleep(ONE_ANSWER)
+        try:
+            cluster, process = await self._voting(urls)
+            if cluster.led(process) is None:  # with a silent member on top of that a look may be over before its answer
+                await self._silence(self._stage.rng.choice((ONE_ANSWER, LOOK)))
+            await self._return(process.machine, ONE_ANSWER)
+        except (Unavailable, Refused):
             return False
-        await self._return(process.machine, ONE_ANSWER)
-        return one is not None and not one.is_learner
+        return True
 
     async def add_learner(self, urls: Sequence[str], peer_url: str) -> tuple[Id, tuple[Member, ...]]:
         """As `EtcdApi.add_learner`."""
@@ -241,7 +243,7 @@ class StageEtcd(Port):
         at = int(self._stage.loop.time())
         member = f"{int.from_bytes(hashlib.sha1(f'{peer_url} {at}'.encode()).digest()[:8], 'big'):x}"  # noqa: S324 - as etcd does
         cluster.add_learner(peer_url, member)
-        listed = _sorted(cluster)
+        listed = _sorted(cluster.members)
         await self._changed(cluster, process)
         return member, listed
 
@@ -294,9 +296,9 @@ class StageEtcd(Port):
 
     async def alarms(self, urls: Sequence[str]) -> tuple[tuple[Id, str], ...]:
         """As `EtcdApi.alarms`."""
-        cluster, _ = await self._answering(urls)
-        if not cluster.commits():
-            await self._silence(ONE_ANSWER)
+        cluster, process = await self._voting(urls)
+        if cluster.led(process) is None or not cluster.commits():
+            await self._silence(LOOK)
         return tuple((member, NOSPACE) for member in sorted(cluster.full))
 
     async def disarm(self, urls: Sequence[str], member: Id, alarm: str) -> None:
@@ -333,6 +335,14 @@ class StageEtcd(Port):
             return self._stage.clusters[process.files.cluster], process
         raise trouble
 
+    async def _voting(self, urls: Sequence[str]) -> tuple[Cluster, Etcd]:
+        """As `_answering`, for what a learner does not answer."""
+        cluster, process = await self._answering(urls)
+        one = cluster.listed(process).get(process.files.member)
+        if one is not None and one.is_learner:
+            raise Refused("etcdserver: rpc not supported for learner")
+        return cluster, process
+
     async def _changing(self, urls: Sequence[str], what: str) -> tuple[Cluster, Etcd]:
         """The cluster that will make a change, as it has a leader: it was asked to."""
         cluster, process = await self._answering(urls)
@@ -345,6 +355,7 @@ class StageEtcd(Port):
         return cluster, process
 
     async def _changed(self, cluster: Cluster, process: Etcd) -> None:
+        process.listed = dict(cluster.members)
         self._stage.poke(cluster)
         await self._return(process.machine, ONE_CHANGE)
 
@@ -520,8 +531,8 @@ def _write(path: Path, content: bytes) -> None:
     path.write_bytes(content)
 
 
-def _sorted(cluster: Cluster) -> tuple[Member, ...]:
-    return tuple(sorted(cluster.members.values(), key=lambda member: member.id))
+def _sorted(members: Mapping[Id, Member]) -> tuple[Member, ...]:
+    return tuple(sorted(members.values(), key=lambda member: member.id))
 
 
 def _host(url: str) -> str:

@@ -31,7 +31,7 @@ from eco.sim.agent import CLUSTER
 from eco.sim.clock import StageLoop
 from eco.sim.database import database, flipped, unpacked
 from eco.sim.disk import Volume
-from eco.sim.etcd import Cluster, Entry, Files, Process
+from eco.sim.etcd import APPLIES, Cluster, Entry, Files, Process
 from eco.sim.judge import STEADY, Judge
 from eco.sim.machine import Machine
 from eco.sim.network import Network
@@ -483,16 +483,14 @@ class Stage:
         leader = cluster.leader
         cluster.turn(self.loop.time())
         for member, process in list(cluster.running.items()):
-            if member not in cluster.members and self._hears_leader(cluster, process):
-                cluster.apply_members(process.files)
+            if cluster.rejects(process):
+                log = process.files.log
+                if log is not None and member in log.removed and self.rng.random() < APPLIES:
+                    cluster.apply_members(process.files)
                 self.end_process(process, Exit.REMOVED, "the member has been permanently removed from the cluster")
         if cluster.leader != leader:
             led = cluster.members.get(cluster.leader)
             self.trace.add("-", "etcd", f"{cluster.id} is led by {led.name or led.id if led else 'nobody'}")
-
-    def _hears_leader(self, cluster: Cluster, process: Process) -> bool:
-        lead = cluster.leads()
-        return lead is not None and self.network.both(process.machine, lead.machine)
 
 
 def _parts(key: str) -> tuple[str, str]:
