@@ -239,7 +239,8 @@ class Records:
         """Find out, in an outage of so many seconds, whether the store takes writes. In one that is full or read-only
         the sign of life stands still whoever serves, and I could found nothing."""
         view = view_of(o)
-        if outage < BEAT or view.abroad or view.foreign:
+        unfounded = view.registry is not None and view.charter is None
+        if outage < BEAT or unfounded or view.abroad or view.foreign:
             self.world.care.note(unwritable="")
         elif view.charter is not None and view.disk is not None and o.now - self._tried_at >= BEAT:
             self._tried_at, trouble = o.now, ""

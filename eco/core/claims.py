@@ -295,9 +295,12 @@ def _too_soon(view: View, memory: Memory, policy: Policy) -> str:
 
 
 def copied(view: View, memory: Memory, policy: Policy) -> str:
-    """An only voter takes no claim to serve at another address: so it is its start that waits, if the store answers."""
+    """An only voter takes no claim to serve at another address: so it is its start that waits, if the store answers.
+    One that takes no write keeps it no longer than any other, unless somebody was seen to beat there."""
     patience = watch_for_originals(view, memory, policy) if view.alone and view.registry is not None else 0.0
-    if not patience:
+    waited = leaderless(view, memory)
+    beaten = memory.alive_moved is not None and view.o.now - memory.alive_moved < waited
+    if not patience or (view.o.upkeep.unwritable and waited >= patience and not beaten):
         return ""
     return ORIGINAL if _sign_of_life(view, memory, policy) else _watching(view, memory, patience, COPIES)
 

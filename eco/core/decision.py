@@ -105,6 +105,8 @@ class Memory(Struct, frozen=True):
     """Since when no quorum was seen to serve."""
     unwatched: float = 0.0
     """For how many seconds since then the registry could not be asked, or written."""
+    unwatched_lately: float = 0.0
+    """How many of them came after its sign of life last moved."""
     heard: Mapping[Id, float] = field(default_factory=dict)
     """The voters of whose data something was known since then, and when last."""
     asked: float | None = None
@@ -159,7 +161,7 @@ class Memory(Struct, frozen=True):
         if self.leaderless_since is None:
             return 0.0
         seen = now - self.leaderless_since - self.unwatched
-        return seen if self.alive_moved is None else min(seen, now - self.alive_moved)
+        return seen if self.alive_moved is None else min(seen, now - self.alive_moved - self.unwatched_lately)
 
     def silence(self, member: Id, now: float) -> float:
         """For how many seconds this member has been silent; 0 when it is not, or was not watched."""

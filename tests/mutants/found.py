@@ -1089,8 +1089,8 @@ FOUND = (
     mutant(
         "found: time without the store counts as watched",
         "eco/core/decision.py",
-        " - self.unwatched",
-        "",
+        "self.leaderless_since - self.unwatched",
+        "self.leaderless_since",
         "tests/sim/test_copied_machines.py::test_time_without_the_store_is_no_time_that_it_was_watched",
     ),
     mutant(

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING
 import pytest
 
 from tests.sim.stories import LONG, WELL, followers, founded, generations, isolate, told, wipe
+from tests.sim.test_copied_machines import moved, originals_beat
 
 if TYPE_CHECKING:
     from eco.sim.stage import Stage
@@ -43,3 +44,48 @@ def test_a_sign_of_life_that_stands_still_in_a_full_store_proves_nothing(seconds
         await stage.for_seconds(LONG)
 
     assert generations(told("abc", story)) == [1]
+
+
+@pytest.mark.parametrize(("names", "empty"), [("abc", ""), ("abc", "abc"), ("a", "")])
+def test_copies_that_have_seen_their_originals_beat_do_not_outwait_a_full_store(names: str, empty: str) -> None:
+    async def story(stage: Stage) -> None:
+        await moved(stage, empty=empty)
+        await originals_beat(stage, 14, every=15)
+
+        stage.store.full = True
+        await stage.for_seconds(LONG)
+        stage.store.full = False
+        await originals_beat(stage, 4, every=15)
+
+        assert not founded(2)(stage)
+        assert all(machine.process is None for machine in stage.machines.values())
+
+    told(names, story, loses=True)
+
+
+def test_an_only_voter_that_has_moved_serves_although_the_store_is_full() -> None:
+    async def story(stage: Stage) -> None:
+        await moved(stage)
+        stage.store.full = True
+
+        await stage.until(lambda _: any(cluster.leads() for cluster in stage.clusters.values()), 60, "serving")
+
+    told("a", story)
+
+
+def test_a_full_store_that_was_emptied_is_not_said_to_take_no_write() -> None:
+    async def story(stage: Stage) -> None:
+        stage.store.full = True
+        for name in "bc":
+            stage.machines[name].lose_power()
+        await stage.for_seconds(63)
+        agent = stage.machines["a"].agent
+        assert agent is not None
+        assert agent.loop.records.told()
+
+        stage.store.objects, stage.store.full = {}, False
+        await stage.for_seconds(60)
+
+        assert agent.loop.records.told() == ()
+
+    told("abc", story, loses=True)

@@ -174,6 +174,7 @@ _MEMORY: dict[str, Read] = {
     "unserved_since": _plain(float | None),
     "leaderless_since": _plain(float | None),
     "unwatched": _plain(float),
+    "unwatched_lately": _plain(float),
     "heard": _plain(dict[str, float]),
     "asked": _plain(float | None),
     "witnessed": _plain(bool),
