@@ -171,7 +171,7 @@ class Registry(Protocol):
     async def greet(self, incarnation: str, nonce: str, *, authority: int = 0) -> None:
         """Write my nonce, for the others to read back; idempotent."""
 
-    async def try_writing(self, incarnation: str, nonce: str) -> None:
+    async def try_writing(self, incarnation: str, nonce: str, authority: int) -> None:
         """See whether the store takes a write: my greeting, be it there already."""
 
     async def found(  # noqa: PLR0913 - a charter has that many parts

@@ -219,8 +219,8 @@ class Records:
         try:
             async with asyncio.timeout(PROVIDER_DEADLINE):
                 await self._telling.tell(told, o.now)
-                await self._repair(o)
                 await self._try_store(o, outage)
+                await self._repair(o)
                 await self._greet(o)
                 await self._beat(o)
             self._told = ""
@@ -243,10 +243,10 @@ class Records:
         if outage < BEAT or unfounded or view.abroad or view.foreign:
             self.world.care.note(unwritable="")
         elif view.charter is not None and view.disk is not None and o.now - self._tried_at >= BEAT:
-            self._tried_at, trouble = o.now, ""
+            self._tried_at, trouble, stamp = o.now, "", view.disk.stamp
             try:
                 async with asyncio.timeout(BEAT / 2):
-                    await self.world.registry.try_writing(view.disk.stamp.incarnation, view.disk.stamp.nonce)
+                    await self.world.registry.try_writing(stamp.incarnation, stamp.nonce, self.world.authority)
             except (TimeoutError, Unavailable, Refused) as fault:
                 trouble = f"the store takes no write: {str(fault) or 'no answer in time'}"
             self.world.care.note(unwritable=trouble)

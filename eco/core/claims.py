@@ -307,7 +307,8 @@ def copied(view: View, memory: Memory, policy: Policy) -> str:
 
 def _watching(view: View, memory: Memory, patience: float, doubt: str) -> str:
     left = patience - memory.watched(view.o.now)
-    return f"watching the registry for a sign of life, {left:.0f} s more: {doubt}" if left > 0 else ""
+    once = " once the store takes writes" if view.o.upkeep.unwritable else ""
+    return f"watching the registry for a sign of life, {left:.0f} s more{once}: {doubt}" if left > 0 else ""
 
 
 def _too_often(view: View, memory: Memory) -> str:

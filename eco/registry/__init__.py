@@ -319,9 +319,9 @@ class Registry:
         if held.nonce != nonce:
             raise Refused(f"the incarnation {incarnation} was used by {held.by} before: is the disk a copy of another?")
 
-    async def try_writing(self, incarnation: str, nonce: str) -> None:
+    async def try_writing(self, incarnation: str, nonce: str, authority: int) -> None:
         """See whether the store takes a write: my greeting, be it there already. Raises `Unavailable`, `Refused`."""
-        greeting = Greeting(incarnation, nonce, self._name, self._wall(), 0)
+        greeting = Greeting(incarnation, nonce, self._name, self._wall(), authority)
         await self._ask(self._store.create(self._at(key(greeting)), dump(greeting)))
 
     async def found(  # noqa: PLR0913 — a charter has that many parts

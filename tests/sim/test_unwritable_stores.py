@@ -39,6 +39,7 @@ def test_a_sign_of_life_that_stands_still_in_a_full_store_proves_nothing(seconds
         await stage.for_seconds(seconds)
         assert alone.agent is not None
         assert "the store takes no write" in alone.agent.loop.records.told()[0]
+        assert "s more once the store takes writes" in stage.scene()
 
         stage.store.full = False
         await stage.for_seconds(LONG)
