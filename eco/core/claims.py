@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING
 
 from eco.core.model import Holding, Medium, Presence
 from eco.core.quorum import majority
-from eco.core.seeding import excused, listed, unwatched_word
+from eco.core.seeding import excused, listed, to_watch, unwatched_word
 from eco.core.sight import Known, Unknown
 from eco.core.survivors import (
     archive_of,
@@ -307,8 +307,7 @@ def copied(view: View, memory: Memory, policy: Policy) -> str:
 
 def _watching(view: View, memory: Memory, patience: float, doubt: str) -> str:
     left = patience - memory.watched(view.o.now)
-    once = " once the store takes writes" if view.o.upkeep.unwritable else ""
-    return f"watching the registry for a sign of life, {left:.0f} s more{once}: {doubt}" if left > 0 else ""
+    return f"watching the registry for a sign of life, {to_watch(view, left)}: {doubt}" if left > 0 else ""
 
 
 def _too_often(view: View, memory: Memory) -> str:

@@ -94,13 +94,18 @@ def listed(words: list[str]) -> str:
     return f"{', '.join(words[:-1])} and {words[-1]}"
 
 
+def to_watch(view: View, seconds: float) -> str:
+    """What is left of a watch for the sign of life, which stands still while nobody can write it."""
+    return f"{seconds:.0f} s more{' once the store takes writes' if view.o.upkeep.unwritable else ''}"
+
+
 def unwatched_word(view: View, memory: Memory, policy: Policy) -> str:
     """A person says that voters are lost, and the registry was not watched for long enough to contradict it."""
     still = view.o.now - memory.alive[1] if memory.alive is not None else 0.0
     given_up = sorted({v.name for voters in view.voter_sets for v in voters if view.given_up(v)})
     if not given_up or still >= policy.alive_watch:
         return ""
-    wait = f"watching the registry for {policy.alive_watch - still:.0f} s more, whether somebody still beats"
+    wait = f"watching the registry for {to_watch(view, policy.alive_watch - still)}, whether somebody still beats"
     word = "an order" if any(order.lost for order in view.orders) else "the list of nodes"
     return f"{word} says that {listed(given_up)} will not come back; {wait}"
 

@@ -323,7 +323,9 @@ def test_a_removed_member_that_has_not_frozen_yet_is_asked_for_its_database() ->
 def test_a_log_that_was_given_up_is_tried_again_when_somebody_comes_who_has_a_database() -> None:
     async def story(stage: Stage) -> None:
         longest, removed = await bereave_beside_a_removed_member(stage, lambda each: each.lose_power())
-        await stage.until(lambda _: "nothing is left" in said(longest), WELL, "given up")
+        await stage.until(lambda _: f"{removed.name}, which was removed" in said(longest), WELL, "given up")
+        assert longest.agent is not None
+        assert MEMBER in longest.agent.world.restoring.work.hopeless
 
         removed.power_on()
 
