@@ -14,7 +14,7 @@ import yaml
 
 from tests.e2e.harness import merged
 from tests.e2e.patience import eventually, throughout
-from tests.e2e.recovery import QUICK, check_loss, destroy, newest, recovered, snapshots
+from tests.e2e.recovery import QUICK, check_loss, check_no_loss, destroy, newest, recovered, revive, snapshots
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -136,6 +136,24 @@ def test_a_store_that_denies_writing_is_an_alarm_and_nothing_else_row30(stored: 
     assert fleet.ledger.failures(since) == []
     turns(fleet)
     eventually(lambda: not alarms(fleet), 60, "the alarms end", explain=fleet.picture)
+
+
+def test_a_recovery_says_that_the_store_takes_no_write_and_goes_on_when_it_does_row30(
+    stored: Callable[..., Fleet],
+) -> None:
+    fleet = stored()
+    cluster, wiped = newest(fleet)[1], fleet.followers()
+    fleet.ledger.flowing()
+
+    turns(fleet, denied=["create", "replace", "upload"])
+    since = destroy(wiped)
+    revive(wiped)
+    eventually(lambda: any("takes no write" in alarm for alarm in alarms(fleet)), 2 * WAITS, "it is told")
+    assert len(fleet.founded()) == 1
+
+    turns(fleet)
+    check_no_loss(fleet, recovered(fleet, since, 2, within=120), cluster)
+    assert not any("takes no write" in alarm for alarm in alarms(fleet))
 
 
 def alarms(fleet: Fleet) -> list[str]:
