@@ -246,10 +246,12 @@ def test_a_snapshot_deleted_while_it_is_restored_gives_way_to_the_one_before_row
 ) -> None:
     fleet = stored()
     cluster = newest(fleet)[1]
-    older, newer = taken(fleet), taken(fleet)
+    taken(fleet)
+    taken(fleet)
     fleet.ledger.flowing()
 
     since = destroy(fleet.nodes.values())
+    *_, older, newer = snapshots(fleet)  # that of the birth may have come between the two
     turns(fleet, rate=newer.stat().st_size / 10)
     fleet.start()
     eventually(lambda: f"{newer.name} begins" in (fleet.directory / "calls").read_text(), 40, "it is downloaded")
