@@ -236,7 +236,9 @@ def _side(step: Restore, disk: Disk, o: Observation, drawn: Callable[[], str]) -
         if same and (founded or not disk.outgrown):
             return side
         if founded:
-            raise Refused(f"generation {side.number} was founded from {side.source}, and cannot begin from {source}")
+            raise Refused(
+                f"generation {side.number} was founded from {_source(side, o.me)}, and cannot begin from {source}"
+            )
     return Side(
         number=step.number,
         incarnation=drawn(),

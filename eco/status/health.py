@@ -6,6 +6,7 @@ answers, else by those who miss it.
 
 from __future__ import annotations
 
+import re
 from enum import Enum
 from typing import TYPE_CHECKING
 
@@ -95,11 +96,19 @@ class Verdict(Struct, frozen=True):
 
 def nodes(page: Page) -> tuple[Node, ...]:
     """Every instance and every member, by name."""
-    members = {row.name or row.id: row for row in page.members}
+    members = {row.name or _newcomer(page, row): row for row in page.members}
     instances = {row.name: row for row in page.instances if row.name in members or not _has_left(row)}
     furthest = max((row.raft_index or 0 for row in page.members), default=0)
     seen = (_node(name, instances.get(name), members.get(name), furthest) for name in sorted({*members, *instances}))
     return tuple(_from_afar(node, page.report.name) if CUT_OFF in page.alarms else node for node in seen)
+
+
+def _newcomer(page: Page, member: MemberRow) -> str:
+    """What to call a member that has not told its name yet: the one instance at its address that is no other member."""
+    named = {row.name for row in page.members}
+    there = (row.name for row in page.instances if f"//{row.address}:" in re.sub(r"[][]", "", member.peer_url))
+    names = [name for name in there if name not in named]
+    return names[0] if len(names) == 1 else member.id
 
 
 def _has_left(row: InstanceRow) -> bool:

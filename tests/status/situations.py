@@ -56,7 +56,7 @@ PREPARED = {
     ),
     "joining": Prepared(
         "A node has lost its disk and joins anew",
-        "wipe b\nexpect b CATCHING_UP within 1m",
+        "wipe b\nexpect b CATCHING_UP within 1m\nwait 2s",
         "a",
         ("b",),
         ("b is catching up", "has lost its data"),

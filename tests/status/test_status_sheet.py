@@ -62,6 +62,16 @@ def test_a_node_whose_agent_alone_is_dead_still_serves() -> None:
     assert "b has lost its agent: its etcd serves on" in first_lines(sheet(page_of(o)))
 
 
+def test_a_member_that_has_not_told_its_name_goes_by_its_machines() -> None:
+    told = page_of()
+    *named, last = told.members
+    new = replace(last, name="", role="learner", peer_url=f"http://{told.instances[-1].address}:2380")
+
+    seen = nodes(replace(told, members=(*named, new)))
+
+    assert [(node.name, node.role) for node in seen][2:] == [("c", "learner")]
+
+
 def test_a_member_without_a_machine_is_named() -> None:
     told = page_of()
     gone = MemberRow("99", "old", "voter", "", (), leader=False, health="no answer")
