@@ -19,7 +19,7 @@ from tests.etcd.bbolt import File, inline
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from tests.e2e.harness import Fleet
+    from tests.e2e.harness import Fleet, Node
 
 
 def no_etcd_runs(fleet: Fleet) -> bool:
@@ -146,9 +146,13 @@ def test_a_birth_that_had_no_room_for_the_log_needs_no_word_but_more_room(new_fl
         resource.prlimit(node.pid, resource.RLIMIT_FSIZE, (32 << 20, resource.RLIM_INFINITY))
     fleet.expect_panics("panic|fatal|goroutine")
     fleet.group.publish()
-    eventually(lambda: all(any(node.data.glob("eco/old/*/member")) for node in fleet.nodes.values()), 30, "it fails")
+    eventually(lambda: all(map(has_begun_anew, fleet.nodes.values())), 30, "it fails", explain=fleet.picture)
 
     power_off(fleet.nodes.values())
     fleet.start()
 
     fleet.healthy(within=60)
+
+
+def has_begun_anew(node: Node) -> bool:
+    return any(entry["step"] == "SetAside" and entry["outcome"].startswith("done") for entry in node.journal())
