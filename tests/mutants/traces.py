@@ -580,7 +580,7 @@ TRACES = (
         "the last ones, who are too few, take each other for the last",
         "eco/core/stopping.py",
         "return not view.quorum_seen or not (heirs or (view.reports and affordable(view, view.o.me)))",
-        "return not heirs",
+        "return not {name for name in _others_running(view) if name in view.reports}",
         "tests/sim/test_ordinary_life.py::test_whatever_all_had_when_they_stopped_is_in_the_store",
     ),
     mutant(

@@ -33,12 +33,18 @@ AVAILABLE = Policy(recovery_waits=False)
 """A cluster that goes on without who is silent for long, whatever that one may hold."""
 
 
-def told(
-    names: str, story: Story, *, snapshots_every: float = 1800.0, loses: bool = False, policy: Policy | None = None
+def told(  # noqa: PLR0913 - each has a default
+    names: str,
+    story: Story,
+    *,
+    snapshots_every: float = 1800.0,
+    loses: bool = False,
+    policy: Policy | None = None,
+    throw: int = 0,
 ) -> Stage:
     """The stage after a story that begins with a healthy cluster of these machines. No write may be lost, but where
-    the disks that held it are."""
-    stage = Stage(SEED, names, snapshots_every=snapshots_every, policy=policy)
+    the disks that held it are. Each `throw` has other dice."""
+    stage = Stage(SEED + throw, names, snapshots_every=snapshots_every, policy=policy)
 
     async def all_of_it() -> None:
         stage.start()

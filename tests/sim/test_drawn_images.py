@@ -21,8 +21,9 @@ if TYPE_CHECKING:
 
 
 @pytest.mark.parametrize("images_are", ["20 s old", "10 minutes old, and the store is away"])
-def test_images_do_not_outvote_who_was_never_off(images_are: str) -> None:
-    """c's etcd runs all the time, and its agent answers."""
+@pytest.mark.parametrize("throw", [0, 4, 7])
+def test_images_do_not_outvote_who_was_never_off(images_are: str, throw: int) -> None:
+    """c's etcd runs all the time, and its agent answers. Who would win an election is a matter of chance."""
 
     async def story(stage: Stage) -> None:
         before = await power_cycled(stage)
@@ -43,7 +44,7 @@ def test_images_do_not_outvote_who_was_never_off(images_are: str) -> None:
         stage.store.recover()
         await stage.until(healthy("abc"), WELL, "well")
 
-    told("abc", story)
+    told("abc", story, throw=throw)
 
 
 @pytest.mark.parametrize("later", [0, 1, 30, 31, 32, 33])
