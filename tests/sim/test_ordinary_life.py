@@ -158,7 +158,7 @@ def test_who_stop_side_by_side_as_their_turns_take_too_long_store_all_they_have(
 
 @pytest.mark.parametrize("names", ["a", "ab", "abc", "abcde"])
 @pytest.mark.parametrize("dead", ["", "b"])
-@pytest.mark.parametrize("after", [0, 2, 4])
+@pytest.mark.parametrize("after", [0, 2, 4, 5])
 def test_whatever_all_had_when_they_stopped_is_in_the_store(names: str, dead: str, after: int) -> None:
     """One had been dead for a while, perhaps."""
 
