@@ -851,10 +851,7 @@ async def test_no_log_is_given_up_because_it_goes_on_to_a_newer_etcd_than_its_sp
     bench: Bench,
 ) -> None:
     """Two upgrades have come since the snapshot."""
-    try:
-        oldest, middle, newest = (install.find(str(install.cache() / version)) for version in sorted(VERSIONS))
-    except Unavailable:
-        pytest.skip("not every etcd is installed: make test")
+    oldest, middle, newest = every_etcd()
     (server,) = bench.cluster(1)
     spare = None
     for binaries in (oldest, middle, newest):
@@ -875,10 +872,7 @@ async def test_no_log_is_given_up_because_it_goes_on_to_a_newer_etcd_than_its_sp
 
 async def test_no_log_is_given_up_because_it_leads_through_a_newer_etcd_and_back(bench: Bench) -> None:
     """An upgrade has come since the snapshot, and was taken back."""
-    try:
-        old, new, _ = (install.find(str(install.cache() / version)) for version in sorted(VERSIONS))
-    except Unavailable:
-        pytest.skip("not every etcd is installed: make test")
+    old, new, _ = every_etcd()
     (server,) = bench.cluster(1)
     spare = None
     for binaries in (old, new, old):
@@ -906,6 +900,14 @@ async def test_a_value_that_looks_like_a_decision_on_the_version_is_none(each: B
     log = appended(member, DEADLY, committed=True)
 
     assert (await each.extract(member)).dropped == (log.last_index, log.last_index)
+
+
+def every_etcd() -> list[install.Binaries]:
+    """From the oldest to the newest."""
+    try:
+        return [install.find(str(install.cache() / version)) for version in sorted(VERSIONS)]
+    except Unavailable:
+        pytest.skip("not every etcd is installed: make test")
 
 
 def has_marked(server: Server) -> bool:
