@@ -208,10 +208,10 @@ def _removed(view: View, memory: Memory, policy: Policy) -> str:
     """A voter that was removed after all that is left here holds what came in between (decision 54)."""
     if archive_of(view) is None or not _may_gain(view, memory, policy):
         return ""
-    applied, source = removals(view), best(view)
-    former = (v for v in view.former if v.member_id not in applied)
-    earlier = source is not None and source.generation < view.newest  # whom that one has removed is not known here
-    names = sorted({v.name for v in former if _is_away(view, v)} | (_leavers(view) if earlier else set()))
+    generation = min(source.generation, view.newest) if (source := best(view)) is not None else view.newest
+    applied = {(generation, member) for member in removals(view, generation)}
+    former = (v for number, v in view.former_since(generation) if (number, v.member_id) not in applied)
+    names = sorted({v.name for v in former if _is_away(view, v)})
     if not names:
         return ""
     doubt = "which was removed, and whose disk may hold more than is here: start it on that disk"

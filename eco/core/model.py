@@ -223,7 +223,8 @@ class RegistryView(Struct, frozen=True):
     sorted by seq, without number 0. `greetings` maps incarnation to the nonce its agent wrote:
     proof that we see the same store. `snapshots`: the store holds at least one snapshot, ours
     or the original operator's.
-    `past` holds, by generation, every voter that an earlier founded generation's charter or unsettled rosters name.
+    `past` holds, by generation, every voter that an earlier founded generation's charter or unsettled rosters name;
+    `former` those whom the last few of them had removed before.
     `orders` are the operator's, for numbers that are not decided yet, as long as nobody has served since. `authority`
     is the number of the newest authority for certificates that is there or was, 0 without any.
     """
@@ -241,6 +242,7 @@ class RegistryView(Struct, frozen=True):
     authority: int = 0
     lived: int = 0
     """While it has no charter: the newest generation that a snapshot in its store is filed under."""
+    former: Mapping[int, tuple[Voter, ...]] = field(default_factory=dict)
 
 
 class Standing(Enum):

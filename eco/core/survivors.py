@@ -287,11 +287,12 @@ def _good(view: View) -> list[Snapshot]:
     return [s for s in archive.snapshots if s.key not in hopeless] if archive else []
 
 
-def removals(view: View) -> set[Id]:
-    """The members whose removal is in something that can be gone on from. What has given nothing still tells of it."""
-    holders = {s.holder for s in data_sets(view) if (s.place, s.generation) == (MEMBER, view.newest)}
+def removals(view: View, generation: int) -> set[Id]:
+    """The members whose removal is in something of this generation that can be gone on from. What has given nothing
+    still tells of it."""
+    holders = {s.holder for s in data_sets(view) if (s.place, s.generation) == (MEMBER, generation)}
     told = {view.o.me: view.dropped} | {name: report.dropped for name, report in view.reports.items()}
-    saved = (s.removed for s in _good(view) if s.generation == view.newest and not s.unsure)
+    saved = (s.removed for s in _good(view) if s.generation == generation and not s.unsure)
     return {member for each in (*saved, *(told[name] for name in holders)) for member in each}
 
 

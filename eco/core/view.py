@@ -649,6 +649,11 @@ class View:
         """Those who were voters of the newest generation, and are in no voter set that may be in force."""
         return tuple(voter for member, voter in self.recorded.items() if self.replaced(member))
 
+    def former_since(self, generation: int) -> list[tuple[int, Voter]]:
+        """Those, and the former voters of earlier generations from this one on, each behind its generation."""
+        former = {**(self.registry.former if self.registry is not None else {}), self.newest: self.former}
+        return [(number, voter) for number, voters in former.items() if number >= generation for voter in voters]
+
     @property
     def dropped(self) -> tuple[Id, ...]:
         """The former voters on record whose removal my data holds: it has all that they were sent."""

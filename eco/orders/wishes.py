@@ -112,7 +112,7 @@ def _lost(view: View, name: str) -> set[tuple[str, str]]:
     past = [v for voters in (view.registry.past.values() if view.registry else ()) for v in voters if v.name == name]
     stranger = view.charter is not None and name in survivors.strangers(view)
     unknown = {(name, "")} if stranger else set()  # what it may hold, no record tells
-    former = (v for v in view.former if v.name == name and not in_force)
+    former = (v for _, v in view.former_since(1) if v.name == name and not in_force)
     unknown |= {(name, v.incarnation) for v in former if view.evidence(v) is Evidence.UNKNOWN}
     if not in_force and not past and not unknown:
         known = sorted({v.name for voters in view.voter_sets for v in voters})

@@ -65,6 +65,9 @@ READERS = 32
 AWAY = 90.0
 """Seconds without an answer after which nothing that was read counts: the store may have been restored from a copy."""
 
+RECALLED = 8
+"""Of so many ended generations all rosters are read: they may have been lost before their first snapshots."""
+
 _OWNER = "cluster.json"
 _DEED = "owner.json"
 _BEAT = "alive.json"
@@ -171,7 +174,7 @@ class Registry:
             self._check_cluster(owner)
         charters = await self._charters(keys)
         greetings = await self._passable(Greeting, filter(_GREETING.fullmatch, keys))
-        decided = max((charter.number for charter in charters), default=0)
+        decided, past = max((charter.number for charter in charters), default=0), await self._past(keys, charters)
         return RegistryView(
             registry_id=owner.registry_id if owner else "",
             cluster=owner.cluster if owner else "",
@@ -182,7 +185,8 @@ class Registry:
             snapshots=any(map((_MANIFEST if charters else BACKUP).fullmatch, keys))
             or await self._has_foreign(charters),
             lived=0 if charters else max((int(ours[1]) for ours in map(_MANIFEST.fullmatch, keys) if ours), default=0),
-            past=await self._past(keys, charters),
+            past=past,
+            former=await self._former(keys, charters, past),
             orders=await self._orders(keys, decided),
             authority=max(
                 (
@@ -271,6 +275,20 @@ class Registry:
             settles = key(roster).removesuffix(".json") + _CONFIRMED in keys
             past[roster.generation] = [*(() if settles else past[roster.generation]), *roster.voters]
         return {number: tuple({v.member_id: v for v in voters}.values()) for number, voters in past.items()}
+
+    async def _former(
+        self, keys: frozenset[str], charters: tuple[Charter, ...], past: Mapping[int, tuple[Voter, ...]]
+    ) -> dict[int, tuple[Voter, ...]]:
+        """The other voters that the last of those generations have had, the newest record of each."""
+        recent, logs = sorted(past)[-RECALLED:], _logs(keys)
+        named = {charter.number: list(charter.founders) for charter in charters if charter.number in recent}
+        rosters = (where for number in recent for where in logs.get(number, {}) if not where.endswith(_CONFIRMED))
+        for roster in await self._passable(Roster, rosters):
+            named[roster.generation] += roster.voters
+        last = {(number, v.member_id) for number in recent for v in past[number]}
+        return {
+            n: tuple({v.member_id: v for v in vs if (n, v.member_id) not in last}.values()) for n, vs in named.items()
+        }
 
     async def _has_foreign(self, charters: tuple[Charter, ...]) -> bool:
         """Whether the original's backups are there: once, and anew at every look before a birth."""

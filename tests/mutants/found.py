@@ -1390,7 +1390,7 @@ FOUND = (
     mutant(
         "found: a removed voter is awaited although a snapshot has all it has",
         "eco/core/survivors.py",
-        "s.generation == view.newest and not s.unsure",
+        "s.generation == generation and not s.unsure",
         "False",
         "tests/sim/test_removed_members.py::test_it_is_not_awaited_once_a_snapshot_holds_all_that_it_does",
     ),
@@ -1460,14 +1460,14 @@ FOUND = (
     mutant(
         "found: whom an earlier generation has removed is forgotten",
         "eco/core/claims.py",
-        "_leavers(view) if earlier else set()",
-        "set()",
+        "view.former_since(generation)",
+        "view.former_since(view.newest)",
         "tests/sim/test_removed_members.py::test_it_is_awaited_when_the_next_generation_is_lost_before_its_first_snapshot[Presence.LEAVING]",
     ),
     mutant(
         "found: a removal in another generation's snapshot ends the wait",
         "eco/core/survivors.py",
-        "s.generation == view.newest and not s.unsure",
+        "s.generation == generation and not s.unsure",
         "not s.unsure",
         "tests/sim/test_removed_members.py::test_its_removal_in_a_history_that_was_set_back_does_not_end_the_wait",
     ),

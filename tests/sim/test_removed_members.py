@@ -330,19 +330,41 @@ def test_it_is_awaited_when_the_next_generation_is_lost_before_its_first_snapsho
     told("abc", story, loses=True)
 
 
-def test_its_volume_is_mounted_late_when_the_next_generation_is_lost_before_its_first_snapshot() -> None:
-    async def story(stage: Stage) -> None:
-        a, b, c = stage.machines["a"], stage.machines["b"], await removed(stage)
-        c.lose_power()
-        await stage.for_seconds(3)
+async def lost_twice(stage: Stage, presence: Presence) -> Volume:
+    """c is removed, generation 2 is lost at once, and c comes up without its volume, which is returned."""
+    a, b, c = stage.machines["a"], stage.machines["b"], await removed(stage)
+    c.lose_power()
+    await stage.for_seconds(3)
 
-        wipe(b)
-        await stage.until(founded(2), WELL, "recovered from a", every=INSTANT)
-        wipe(a)
-        right = mount_late(c)
-        stage.later(300, lambda: c.remount(right))
+    wipe(b)
+    await stage.until(founded(2), WELL, "recovered from a", every=INSTANT)
+    wipe(a)
+    c.presence = presence
+    return mount_late(c)
+
+
+@pytest.mark.parametrize("presence", [Presence.LEAVING, Presence.PRESENT])
+def test_its_volume_is_mounted_late_when_the_next_generation_is_lost_before_its_first_snapshot(
+    presence: Presence,
+) -> None:
+    async def story(stage: Stage) -> None:
+        right = await lost_twice(stage, presence)
+        stage.later(300, lambda: stage.machines["c"].remount(right))
 
         await kept(stage, right, 3)
+
+    told("abc", story, loses=True)
+
+
+def test_the_order_that_is_asked_for_gives_up_one_that_an_earlier_generation_has_removed() -> None:
+    async def story(stage: Stage) -> None:
+        await lost_twice(stage, Presence.PRESENT)
+        await stage.for_seconds(200)
+        assert "eco recover --lost c" in stage.scene()
+
+        await recover(stage, "a", "c")
+
+        await stage.until(founded(3), WELL, "recovered")
 
     told("abc", story, loses=True)
 
