@@ -33,7 +33,7 @@ def outvoted(view: View, memory: Memory, policy: Policy) -> str:
     """
     if view.quorum_seen or view.disk is None:
         return ""
-    sets, waited = _voter_sets(view), leaderless(view, memory)
+    sets, waited = view.known_sets, leaderless(view, memory)
     unheard = {v.member_id for v in sets[-1]} - {view.my_id, *(r.member_id for r in view.reports.values())}
     if view.registry is None and unheard and waited < policy.gather_patience:
         return "neither the store nor every voter answers yet, and they may know more than my data does"
@@ -111,7 +111,7 @@ def _is_early(view: View, voters: tuple[Voter, ...], lacking: list[Voter]) -> bo
     both, and an even one, which may have room for one more than the odd one beside it, who is only in this.
     """
     runs = {r.member_id for r in _peers(view) if r.holding is Holding.RUNNING}
-    both, even = set.intersection(*({v.member_id for v in each} for each in _voter_sets(view))), len(voters) % 2 == 0
+    both, even = set.intersection(*({v.member_id for v in each} for each in view.known_sets)), len(voters) % 2 == 0
 
     def rank(v: Voter) -> tuple[bool, bool, bool, str]:
         return v.member_id not in runs, v.member_id in view.reverted, (v.member_id in both) is even, v.name
@@ -136,8 +136,8 @@ def _behind(view: View, voters: tuple[Voter, ...], committed: int) -> str:
 def _awaited(view: View, committed: int, *, patient: bool) -> str:
     """Who has what I lack, or may have it: whoever is here with it and can lead is awaited for ever, who is silent only
     with some patience."""
-    lacks, voters = f"entries up to {committed} were committed, and I lack some", _voter_sets(view)[-1]
-    everyone = {v.member_id: v for each in _voter_sets(view) for v in each}.values()
+    lacks, voters = f"entries up to {committed} were committed, and I lack some", view.known_sets[-1]
+    everyone = {v.member_id: v for each in view.known_sets for v in each}.values()
     silent = sorted(v.name for v in everyone if v.member_id not in view.logs and view.evidence(v) not in LOST)
     holders = sorted((r.paused, r.name) for r in _peers(view) if r.last_index >= committed)
     able = [v for v in voters if v.member_id in view.logs and v.member_id not in view.reverted | {view.my_id}]
@@ -172,14 +172,9 @@ def lack(view: View, memory: Memory) -> Lack:
     peers = _peers(view)
     read = [r for r in peers if r.holding is Holding.HOLDING or r.committed]  # by its agent, before its etcd ran
     others = sum(r.last_index < known.index for r in read)
-    voters = _voter_sets(view)[-1]
+    voters = view.known_sets[-1]
     most = known.most or (bool(voters) and others + 1 >= majority(len(voters)))
     return Lack(known.generation, known.index, most=most and all(r.last_index < known.index for r in peers))
-
-
-def _voter_sets(view: View) -> tuple[tuple[Voter, ...], ...]:
-    """Those that may be in force; without the records, the one in my own log."""
-    return view.voter_sets or (view.logged,)
 
 
 def _peers(view: View) -> list[Report]:

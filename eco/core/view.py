@@ -510,6 +510,11 @@ class View:
         urls = self.disk.peer_urls if self.disk is not None else {}
         return self.records(tuple(Member(i, "", urls[i]) for i in urls))
 
+    @property
+    def known_sets(self) -> tuple[tuple[Voter, ...], ...]:
+        """The voter sets that may be in force; without the records, the one in my own log."""
+        return self.voter_sets or (self.logged,)
+
     @cached_property
     def recorded(self) -> dict[Id, Voter]:
         """Every voter that charter or rosters of the newest generation name, newest record wins."""

@@ -10,6 +10,7 @@ from pathlib import Path
 from signal import SIGKILL, Signals
 from typing import TYPE_CHECKING, Any
 
+from eco.etcd import wal
 from tests.e2e import fragile
 from tests.e2e.gateway import NoAnswerError
 from tests.e2e.ledger import LostWritesError, SplitBrainError, VerdictError
@@ -133,7 +134,8 @@ def append_alone(fleet: Fleet, node: Node) -> None:
     fleet.ledger.flowing()
     for other in others(fleet, node):
         other.pause_etcd()
-    throughout(lambda: True, 0.2, "the leader appends what it is sent")
+    log = partial(wal.read, node.data / "member/wal", whole=False)
+    eventually(lambda: log().last_index > node.etcd.standing().raft_index, 10, "the leader appends what nobody commits")
 
 
 def unclaimed(fleet: Fleet, during: float) -> None:

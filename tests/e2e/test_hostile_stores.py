@@ -254,8 +254,7 @@ def test_a_snapshot_deleted_while_it_is_restored_gives_way_to_the_one_before_row
     *_, older, newer = snapshots(fleet)  # that of the birth may have come between the two
     turns(fleet, rate=newer.stat().st_size / 10)
     fleet.start()
-    eventually(lambda: f"{newer.name} begins" in (fleet.directory / "calls").read_text(), 40, "it is downloaded")
-    throughout(lambda: True, 1, "a part of it has come")
+    eventually(lambda: f"{newer.name}:flows" in (fleet.directory / "calls").read_text(), 40, "a part of it has come")
     newer.with_name(f"{stem(newer)}.json").unlink()
     newer.unlink()
     turns(fleet)

@@ -9,7 +9,7 @@ The mood is a YAML mapping, empty or absent when all is well:
     hidden: '\\.json$'   keys that match are in no listing; whoever knows them reads them
 
 Every upload and download is a line in the `calls` file when it begins and when it ends, so that a test can tell what
-went on at once.
+went on at once; so is every part of a download that was taken.
 """
 
 from __future__ import annotations
@@ -107,6 +107,7 @@ class HostileStore:
             async with aclosing(self.store.download(key)) as parts, aclosing(self.paced(parts)) as paced:
                 async for part in paced:
                     yield part
+                    self.note(f"{key}:flows")
 
     async def delete(self, key: str) -> None:
         await self.suffers("delete")
