@@ -38,7 +38,7 @@ def remember(view: View, memory: Memory, policy: Policy) -> Memory:
     """The memory as of this look."""
     memory = _awake(memory, view.o.now)
     idle = isinstance(view.o.process, Running) and not view.serving and view.theirs is not None and not _learning(view)
-    alive = _alive(view, memory)
+    alive = _alive(view, memory, policy)
     idle_since = _since(memory.idle_since, view.o.now, so=idle)
     asked = view.o.now if view.registry is not None else memory.asked
     setup = view.o.setup.value if view.outdated and isinstance(view.o.setup, Known) else None
@@ -201,17 +201,19 @@ def _has_moved(before: tuple[int, float] | None, alive: tuple[int, float] | None
     return before is not None and alive is not None and before[0] != alive[0]
 
 
-def _alive(view: View, memory: Memory) -> tuple[int, float] | None:
-    """The counter, and since when it stands still. Time in which the registry could not be asked, or written, counts
-    against that: who serves may not have been able to beat either. One that has lost its charters tells nothing, but to
-    an order."""
-    if view.registry is None or (memory.cautions.stored and view.charter is None and not view.orders):
-        if memory.alive is None or memory.looked is None:
-            return memory.alive
-        counter, since = memory.alive
-        return counter, min(view.o.now, since + 2 * (view.o.now - memory.looked))
-    counter = view.registry.alive.counter
-    if memory.alive is None or memory.alive[0] != counter:
-        return counter, view.o.now
-    lost = 2 * (view.o.now - memory.looked) if _is_mute(view) and memory.looked is not None else 0.0
-    return counter, min(view.o.now, memory.alive[1] + lost)
+def _alive(view: View, memory: Memory, policy: Policy) -> tuple[int, float] | None:
+    """The counter, and since when it stands still with no quorum in sight. Time in which the registry could not be
+    asked, or written, counts against that, however long the watch was before: who serves may not have been able to beat
+    either. One that has lost its charters tells nothing, but to an order."""
+    now, alive = view.o.now, memory.alive
+    registry = None if memory.cautions.stored and view.charter is None and not view.orders else view.registry
+    if registry is not None and (alive is None or alive[0] != registry.alive.counter):
+        return registry.alive.counter, now
+    if alive is None or memory.looked is None:
+        return alive
+    counter, since = alive
+    if view.quorum_seen:
+        return counter, now
+    if registry is None or _is_mute(view):
+        since = max(since, memory.looked - policy.alive_watch) + 2 * (now - memory.looked)
+    return counter, min(now, since)

@@ -823,7 +823,7 @@ FOUND = (
     mutant(
         "found: a store that was away is a sign of life",
         "eco/core/memory.py",
-        "(memory.cautions.stored and view.charter is None and not view.orders)",
+        "memory.cautions.stored and view.charter is None and not view.orders",
         "False",
         "tests/sim/test_restored_stores.py::test_a_store_that_was_away_for_a_moment_is_no_sign_of_life",
     ),

@@ -47,6 +47,49 @@ def test_a_sign_of_life_that_stands_still_in_a_full_store_proves_nothing(seconds
     assert generations(told("abc", story)) == [1]
 
 
+@pytest.mark.parametrize("seconds", [0, 5, 10, 15, 20, 25])
+def test_a_sign_of_life_that_stood_still_while_a_quorum_was_seen_proves_nothing(seconds: float) -> None:
+    """The store has long been full when the node is cut off, and gets room just then."""
+
+    async def story(stage: Stage) -> None:
+        stage.store.full = True
+        await stage.for_seconds(2 * LONG + seconds)
+        alone = followers(stage)[0]
+        isolate(stage, alone.name)
+        stage.provider.written[alone.name] = alone.name
+        await stage.for_seconds(30)
+
+        stage.store.full = False
+        await stage.for_seconds(LONG)
+
+    assert generations(told("abc", story)) == [1]
+
+
+@pytest.mark.parametrize("seconds", [60, 62.5, 65, 67.5])
+def test_a_long_watch_does_not_make_up_for_a_store_that_has_been_full_since(seconds: float) -> None:
+    """The others were off for long, and are back, behind a partition."""
+
+    async def story(stage: Stage) -> None:
+        await stage.for_seconds(45)
+        alone = followers(stage)[0]
+        others = [machine for machine in stage.machines.values() if machine is not alone]
+        isolate(stage, alone.name)
+        for machine in others:
+            machine.lose_power()
+        await stage.for_seconds(3 * LONG)
+
+        stage.store.full = True
+        for machine in others:
+            machine.power_on()
+        await stage.for_seconds(30)
+        stage.provider.written[alone.name] = alone.name
+        await stage.for_seconds(seconds)
+        stage.store.full = False
+        await stage.for_seconds(LONG)
+
+    assert generations(told("abc", story)) == [1]
+
+
 @pytest.mark.parametrize(("names", "empty"), [("abc", ""), ("abc", "abc"), ("a", "")])
 def test_copies_that_have_seen_their_originals_beat_do_not_outwait_a_full_store(names: str, empty: str) -> None:
     async def story(stage: Stage) -> None:
