@@ -79,8 +79,8 @@ class Holdings:
 
     def is_void(self) -> bool:
         """Whether the directory has no more than a database to which nothing was applied, and a log without any entry,
-        both sound: what a joiner leaves that reached nobody, or was sent nothing. Raises `Unavailable`."""
-        with explained(self._path), suppress(Corrupt):
+        both sound: what a joiner leaves that reached nobody, or was sent nothing. Never what cannot be read."""
+        with suppress(OSError, Unavailable, Corrupt):
             paths = [self._path, *self._path.rglob("*")]
             files = {path.relative_to(self._path).as_posix() for path in paths if not is_dir(path)}
             if any(path.is_symlink() for path in paths) or not all(map(_AT_FIRST.fullmatch, files)):

@@ -245,6 +245,18 @@ def test_a_database_that_cannot_be_read_is_not_taken_to_hold_nothing(data: EtcdD
     assert kept(data.path / "eco" / "old") == [b"garbage"]
 
 
+@pytest.mark.parametrize("file", ["snap/db", "wal/0000000000000000-0000000000000000.wal"])
+def test_what_the_disk_does_not_give_is_set_aside_unread(data: EtcdDirectory, file: str) -> None:
+    """A directory in the place of the file fails every read, also root's, as a bad sector does."""
+    data.stamp("test", MINE)
+    (data.path / "member" / file).mkdir(parents=True)
+
+    data.set_aside("aside", "rejoin", NEXT)
+
+    assert len(list(data.path.glob(f"eco/old/*/member/{file}"))) == 1
+    assert data.look(running=False).stamp == NEXT
+
+
 def test_setting_nothing_aside_begins_an_empty_data_set(data: EtcdDirectory) -> None:
     data.stamp("test", MINE)
 
