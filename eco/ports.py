@@ -115,8 +115,8 @@ class Store(Protocol):
         """
 
     async def replace(self, key: str, data: bytes) -> None:
-        """Create or overwrite, atomically. Used by the `alive` beat, to lock what lay open, and to bring an
-        authority's end forward."""
+        """Create or overwrite, atomically. Used by the `alive` beat, to try whether that could be written, to lock
+        what lay open, and to bring an authority's end forward."""
 
     async def upload(self, parts: AsyncIterator[bytes], key: Callable[[], str]) -> bool:
         """Create an object from its parts as they come, in bounded memory; False when the key was taken.
@@ -172,7 +172,7 @@ class Registry(Protocol):
         """Write my nonce, for the others to read back; idempotent."""
 
     async def try_writing(self, incarnation: str, nonce: str, authority: int) -> None:
-        """See whether the store takes a write: my greeting, be it there already."""
+        """See whether the store takes a create, of my greeting, be it there already, and a replacement."""
 
     async def found(  # noqa: PLR0913 - a charter has that many parts
         self,

@@ -42,11 +42,14 @@ rules:
   - apiGroups: [""]
     resources: [configmaps]
     verbs: [get, list, create]
-  # The leader's sign of life: no other is ever changed, and none is deleted.
-  {{- $key := printf "%s/alive.json" (dig "cluster" "etcd" .Values.config) }}
+  # The leader's sign of life, and what tries whether that could be written: no other is ever changed, and none is deleted.
   - apiGroups: [""]
     resources: [configmaps]
-    resourceNames: [{{ include "eco.prefix" . }}-{{ regexReplaceAll "[^a-z0-9]+" $key "-" | trimAll "-" }}-{{ sha256sum $key | trunc 16 }}]
+    resourceNames:
+      {{- range list "alive.json" "tried.json" }}
+      {{- $key := printf "%s/%s" (dig "cluster" "etcd" $.Values.config) . }}
+      - {{ include "eco.prefix" $ }}-{{ regexReplaceAll "[^a-z0-9]+" $key "-" | trimAll "-" }}-{{ sha256sum $key | trunc 16 }}
+      {{- end }}
     verbs: [update]
   - apiGroups: [""]
     resources: [secrets]

@@ -1,7 +1,7 @@
 """The registry: who owns the cluster, which generations were founded, which voters were in force.
 
 It lies in any store that keeps one promise, create-if-absent, as small JSON documents (`records`)
-below `<cluster>/`. All but the beat are written once and never again, which gives the three habits
+below `<cluster>/`. All that are read but the beat are written once, which gives the three habits
 of this module:
 
 * *Read once.* What was parsed is remembered, so that a look in quiet costs one listing and the beat, until the store
@@ -71,6 +71,7 @@ RECALLED = 8
 _OWNER = "cluster.json"
 _DEED = "owner.json"
 _BEAT = "alive.json"
+_TRIED = "tried.json"
 _MANIFEST = re.compile(r"snapshots/([0-9]{8})/[0-9a-f]{16}-.+\.json")
 BACKUP = re.compile(rf"{_MANIFEST.pattern}|snapshots/[0-9]+/.+\.db\.zst")
 """Without a charter, data that lacks its manifest is no upload that was cut short: somebody has brought it there."""
@@ -338,9 +339,14 @@ class Registry:
             raise Refused(f"the incarnation {incarnation} was used by {held.by} before: is the disk a copy of another?")
 
     async def try_writing(self, incarnation: str, nonce: str, authority: int) -> None:
-        """See whether the store takes a write: my greeting, be it there already. Raises `Unavailable`, `Refused`."""
+        """See whether the store takes a create, as of a charter, and a replacement, as of the beat: my greeting, be it
+        there already, and an object that nobody reads. The beat itself is left alone: a newer one might be undone.
+
+        Raises `Unavailable`, `Refused`.
+        """
         greeting = Greeting(incarnation, nonce, self._name, self._wall(), authority)
         await self._ask(self._store.create(self._at(key(greeting)), dump(greeting)))
+        await self._ask(self._store.replace(self._at(_TRIED), b"{}"))
 
     async def found(  # noqa: PLR0913 — a charter has that many parts
         self,

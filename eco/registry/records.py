@@ -10,6 +10,7 @@
     tls/<number:08>.json                      eco.tls.authority.Authority
     secrets/<name>.json                       Secret
     alive.json                                Beat
+    tried.json                                nothing: it is replaced to see whether the beat could be
 
 `at` is wall-clock text for humans; nothing compares it. A nonce is drawn by the writer, so that a
 create whose reply was lost can be settled by reading back. A charter either founds its number or burns

@@ -27,7 +27,7 @@ class Objects:
     `cut` cannot reach it, `denied` may not use it; `down` says what is wrong with all of it. Of `shaky` creates, a
     third never happens, a third happens late, and of a third the answer is lost, and other questions get none as often;
     of `mute` creates the answer is always lost. Keys in `corrupt` read as nonsense. In one that is `full`
-    nothing is created or replaced, nor by the `readers` in any.
+    nothing is created or replaced, nor by the `readers` in any; in one that is `write_once` nothing is replaced.
     """
 
     rng: random.Random
@@ -40,6 +40,7 @@ class Objects:
     readers: set[str] = field(default_factory=set)
     down: str = ""
     full: bool = False
+    write_once: bool = False
     records_only: bool = False
     """It holds no snapshots, as ConfigMaps do."""
     shaky: float = 0.0
@@ -73,6 +74,7 @@ class Objects:
     def recover(self) -> None:
         """It is well."""
         self.down, self.full, self.shaky, self.mute, self.delay = "", False, 0.0, False, (0.002, 0.03)
+        self.write_once = False
 
     def heal(self) -> None:
         """All is well, but for what is corrupt."""
@@ -135,6 +137,8 @@ class StageStore:
         """As `Store.replace`."""
         await self._answer()
         self._takes()
+        if self._objects.write_once and key in self._objects.objects:
+            raise Refused("the store denies overwriting")
         self._objects.objects[key] = data
 
     async def upload(self, parts: AsyncIterator[bytes], key: Callable[[], str]) -> bool:

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING
 import pytest
 
 from eco.errors import Refused
+from eco.registry import Registry
 from eco.testing import Place, SharedStoreConformance
 from providers.kube_api import Api
 from snapshot.kubernetes import ConfigMaps
@@ -47,6 +48,16 @@ async def test_a_member_changes_no_configmap_but_the_sign_of_life(site: Site, cl
         await store.replace(charter, b"2")
     with pytest.raises(Refused, match="cannot delete"):
         await store.delete(charter)
+
+
+async def test_a_member_may_try_whether_the_store_takes_writes(site: Site) -> None:
+    site.install()
+    registry = Registry(ConfigMaps(Api(site.plane.url, site.accounts), "eco"), "etcd", "a")
+
+    for _ in range(2):
+        await registry.try_writing("11111111", "22222222", 0)
+
+    assert (await registry.look()).greetings == {"11111111": "22222222"}
 
 
 async def test_what_others_keep_in_the_namespace_is_not_listed(site: Site) -> None:

@@ -47,6 +47,24 @@ def test_a_sign_of_life_that_stands_still_in_a_full_store_proves_nothing(seconds
     assert generations(told("abc", story)) == [1]
 
 
+def test_a_sign_of_life_that_cannot_be_replaced_proves_nothing() -> None:
+    """A charter could be created all the while."""
+
+    async def story(stage: Stage) -> None:
+        await stage.for_seconds(45)
+        alone = followers(stage)[0]
+        isolate(stage, alone.name)
+        stage.store.write_once, stage.provider.written[alone.name] = True, alone.name
+        await stage.for_seconds(2 * LONG)
+        assert alone.agent is not None
+        assert "the store denies overwriting" in alone.agent.loop.records.told()[0]
+
+        stage.store.write_once = False
+        await stage.for_seconds(LONG)
+
+    assert generations(told("abc", story)) == [1]
+
+
 @pytest.mark.parametrize("seconds", [0, 5, 10, 15, 20, 25])
 def test_a_sign_of_life_that_stood_still_while_a_quorum_was_seen_proves_nothing(seconds: float) -> None:
     """The store has long been full when the node is cut off, and gets room just then."""
