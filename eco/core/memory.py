@@ -98,6 +98,7 @@ def _awake(memory: Memory, now: float) -> Memory:
         slow_since=None,
         apart_since=None,
         setup=None,
+        alive=memory.alive and (memory.alive[0], now),
     )
 
 

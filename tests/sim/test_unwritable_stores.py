@@ -65,26 +65,30 @@ def test_a_sign_of_life_that_cannot_be_replaced_proves_nothing() -> None:
     assert generations(told("abc", story)) == [1]
 
 
-@pytest.mark.parametrize("seconds", [0, 5, 10, 15, 20, 25])
-def test_a_sign_of_life_that_stood_still_while_a_quorum_was_seen_proves_nothing(seconds: float) -> None:
+async def room_first_for(stage: Stage, name: str) -> None:
+    """The full store takes this node's writes, and half a minute later the others', who may be between two looks."""
+    stage.store.full, stage.store.readers = False, set(stage.machines) - {name}
+    await stage.for_seconds(30)
+    stage.store.heal()
+    await stage.for_seconds(LONG)
+
+
+def test_a_sign_of_life_that_stood_still_while_a_quorum_was_seen_proves_nothing() -> None:
     """The store has long been full when the node is cut off, and gets room just then."""
 
     async def story(stage: Stage) -> None:
         stage.store.full = True
-        await stage.for_seconds(2 * LONG + seconds)
+        await stage.for_seconds(2 * LONG)
         alone = followers(stage)[0]
         isolate(stage, alone.name)
         stage.provider.written[alone.name] = alone.name
-        await stage.for_seconds(30)
 
-        stage.store.full = False
-        await stage.for_seconds(LONG)
+        await room_first_for(stage, alone.name)
 
     assert generations(told("abc", story)) == [1]
 
 
-@pytest.mark.parametrize("seconds", [60, 62.5, 65, 67.5])
-def test_a_long_watch_does_not_make_up_for_a_store_that_has_been_full_since(seconds: float) -> None:
+def test_a_long_watch_does_not_make_up_for_a_store_that_has_been_full_since() -> None:
     """The others were off for long, and are back, behind a partition."""
 
     async def story(stage: Stage) -> None:
@@ -101,9 +105,25 @@ def test_a_long_watch_does_not_make_up_for_a_store_that_has_been_full_since(seco
             machine.power_on()
         await stage.for_seconds(30)
         stage.provider.written[alone.name] = alone.name
-        await stage.for_seconds(seconds)
-        stage.store.full = False
-        await stage.for_seconds(LONG)
+        await stage.for_seconds(60)
+
+        await room_first_for(stage, alone.name)
+
+    assert generations(told("abc", story)) == [1]
+
+
+def test_who_stood_still_has_not_watched_whether_the_store_took_writes() -> None:
+    async def story(stage: Stage) -> None:
+        stage.store.full = True
+        await stage.for_seconds(45)
+        alone = followers(stage)[0]
+        alone.stall()
+        await stage.for_seconds(2 * LONG)
+        isolate(stage, alone.name)
+        stage.provider.written[alone.name] = alone.name
+        alone.go_on()
+
+        await room_first_for(stage, alone.name)
 
     assert generations(told("abc", story)) == [1]
 
