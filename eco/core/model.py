@@ -615,6 +615,10 @@ class Stopped(Struct, frozen=True):
     not_before: float = 0.0
     untried: tuple[str, ...] = ()
 
+    def failures_with(self, exit_: Exit) -> int:
+        """The count after one more start that ended so. Those behind a partition are not held against another end."""
+        return 1 if self.exit is Exit.CUT_OFF and exit_ is not Exit.CUT_OFF else self.failures + 1
+
 
 class Running(Struct, frozen=True):
     """etcd runs, as our child or adopted from an earlier agent, since `since`.

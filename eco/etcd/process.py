@@ -314,7 +314,7 @@ class EtcdProcess:
             pause = clock.now() + AFTER_DISK if exit_ in {Exit.IO_ERROR, Exit.DISK} else 0.0
             self._stopped = Stopped(exit_, words, self._stopped.failures, pause)
             return
-        failures = self._stopped.failures + 1
+        failures = self._stopped.failures_with(exit_)
         pause = min(SLOWEST, 2.0 ** min(failures - 1, 10))
         untried = self._tried.differing(setup) if self._tried is not None and setup is not None else ()
         self._stopped = Stopped(exit_, words, failures, clock.now() + pause, untried)

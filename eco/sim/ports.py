@@ -420,7 +420,7 @@ class Child:
         if self._served or exit_ is Exit.ASKED:
             self._stopped = Stopped(exit_, words, self._stopped.failures)
         else:
-            failures = self._stopped.failures + 1
+            failures = self._stopped.failures_with(exit_)
             pause = min(SLOWEST, 2.0 ** min(failures - 1, 10))
             untried = tried.differing(setup) if tried is not None and setup is not None else ()
             self._stopped = Stopped(exit_, words, failures, self._machine.now() + pause, untried)

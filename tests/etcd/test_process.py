@@ -208,6 +208,20 @@ async def test_starts_that_fail_before_serving_are_spaced_more_and_more(node: No
     assert "status 3" in stopped(child).words
 
 
+async def test_starts_behind_a_partition_are_not_held_against_one_that_fails_otherwise(node: Node) -> None:
+    """Else a joiner that was long cut off would give up at its first mishap."""
+    child = node.child()
+    cut_off = '{"level":"fatal","msg":"discovery failed","error":"cannot fetch cluster info from peer urls"}'
+    for count in range(1, 8):
+        await child.start(("/bin/sh", "-c", f"echo '{cut_off}'; exit 1", str(node.data)), ENVIRONMENT)
+        seen = await ended(child)
+        assert (seen.exit, seen.failures) == (Exit.CUT_OFF, count)
+
+    await child.start(fails(node, 3), ENVIRONMENT)
+
+    assert (await ended(child)).failures == 1
+
+
 async def test_a_program_that_cannot_be_run_counts_as_a_failed_start(node: Node) -> None:
     child = node.child()
 
