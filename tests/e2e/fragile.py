@@ -29,7 +29,7 @@ ON_PROCESSES = {"subprocess.Popen", "os.posix_spawn"}
 PROGRAMS = ("etcd", "etcdutl", "etcdctl")
 TEMPORARY = ".tmp/"
 """Where a store keeps what has no name yet: nothing there is ever read."""
-NOISE = re.compile(r"journal|operator\.token|agent\.lock|alive\.json|greetings|\.log$|\.tmp$|\.new$")
+NOISE = re.compile(r"journal|operator\.token|agent\.lock|alive\.json|tried\.json|greetings|\.log$|\.tmp$|\.new$")
 """What no recovery rests on; and beginnings of files that count only once they are renamed."""
 
 
