@@ -105,8 +105,10 @@ class Memory(Struct, frozen=True):
     """Since when no quorum was seen to serve."""
     unwatched: float = 0.0
     """For how many seconds since then the registry could not be asked, or written."""
-    unwatched_lately: float = 0.0
-    """How many of them came after its sign of life last moved."""
+    mute_since: float | None = None
+    """Since when that has been so at every look."""
+    watched_since: float | None = None
+    """When the watch for its sign of life would have begun, had it never stood still."""
     heard: Mapping[Id, float] = field(default_factory=dict)
     """The voters of whose data something was known since then, and when last."""
     asked: float | None = None
@@ -118,7 +120,7 @@ class Memory(Struct, frozen=True):
     cautions: Cautions = Cautions()
     leader_agent_silent_since: float | None = None
     alive: tuple[int, float] | None = None
-    """The `alive` counter and when it was first seen at that value."""
+    """The `alive` counter, and since when it counts as standing still against a person's word."""
     lack: Lack = Lack()
     """What my log lacked when my etcd was last started."""
     alive_moved: float | None = None
@@ -160,8 +162,7 @@ class Memory(Struct, frozen=True):
         """For how many seconds of this outage the registry was seen, and no sign of life in it."""
         if self.leaderless_since is None:
             return 0.0
-        seen = now - self.leaderless_since - self.unwatched
-        return seen if self.alive_moved is None else min(seen, now - self.alive_moved - self.unwatched_lately)
+        return now - max(since for since in (self.leaderless_since, self.watched_since) if since is not None)
 
     def silence(self, member: Id, now: float) -> float:
         """For how many seconds this member has been silent; 0 when it is not, or was not watched."""

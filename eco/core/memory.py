@@ -55,8 +55,9 @@ def remember(view: View, memory: Memory, policy: Policy) -> Memory:
             memory.unserved_since, view.o.now, so=isinstance(view.o.process, Running) and not view.serving
         ),
         leaderless_since=_since(memory.leaderless_since, view.o.now, so=not view.quorum_seen),
-        unwatched=_unwatched(view, memory, memory.unwatched),
-        unwatched_lately=0.0 if _has_moved(memory.alive, alive) else _unwatched(view, memory, memory.unwatched_lately),
+        unwatched=_unwatched(view, memory),
+        mute_since=_since(memory.mute_since, view.o.now, so=_is_mute(view)),
+        watched_since=view.o.now if _has_moved(memory.alive, alive) else _watched_since(view, memory),
         heard=_heard(view, memory),
         asked=asked,
         witnessed=(memory.witnessed or view.quorum_seen) and not _passed_by(view, asked),
@@ -150,10 +151,21 @@ def _silent(view: View, memory: Memory) -> dict[Id, float]:
     return {member: memory.silent.get(member, view.o.now) for member in silent}
 
 
-def _unwatched(view: View, memory: Memory, so_far: float) -> float:
+def _unwatched(view: View, memory: Memory) -> float:
     if view.quorum_seen or memory.leaderless_since is None or memory.looked is None:
         return 0.0
-    return so_far + (view.o.now - memory.looked if _is_mute(view) else 0.0)
+    return memory.unwatched + (view.o.now - memory.looked if _is_mute(view) else 0.0)
+
+
+def _watched_since(view: View, memory: Memory) -> float:
+    """The watch stands still while the sign of life tells nothing, so that a store that often fails is watched, too.
+    It begins anew where that has lasted: somebody may have come to serve meanwhile."""
+    now, since = view.o.now, memory.watched_since
+    if since is None or memory.leaderless_since is None or memory.looked is None:
+        return now
+    if memory.mute_since is not None and now - memory.mute_since > PAUSE:
+        return now
+    return since + (now - memory.looked if _is_mute(view) else 0.0)
 
 
 def _is_mute(view: View) -> bool:

@@ -453,7 +453,7 @@ def test_voters_at_other_addresses_found_only_once_the_registry_was_watched() ->
     before = tuple(replace(voter(name), peer_urls=(f"http://{name}.before:2380",)) for name in "abc")
     o = scene(ready(), {"b": nothing("b"), "c": nothing("c")}, charters=(founding(founders=before),))
 
-    for memory in (UNWATCHED, replace(WATCHED, unwatched=LONG - 100)):
+    for memory in (UNWATCHED, replace(WATCHED, watched_since=NOW - 100)):
         assert refusal(found, o, memory).startswith("I4: deleted pods or the originals of copies may run on")
     assert refusal(found, o) == ""
 

@@ -1089,8 +1089,8 @@ FOUND = (
     mutant(
         "found: time without the store counts as watched",
         "eco/core/decision.py",
-        "self.leaderless_since - self.unwatched",
-        "self.leaderless_since",
+        "(self.leaderless_since, self.watched_since)",
+        "(self.leaderless_since, self.alive_moved)",
         "tests/sim/test_copied_machines.py::test_time_without_the_store_is_no_time_that_it_was_watched",
     ),
     mutant(
@@ -1498,5 +1498,12 @@ FOUND = (
         " and view.reports[name].serving}",
         "}",
         "tests/core/test_traces.py::test_a_voter_that_runs_behind_a_partition_is_no_heir_to_the_final_snapshot",
+    ),
+    mutant(
+        "found: a watch outlasts a store that was full for long",
+        "eco/core/memory.py",
+        "now - memory.mute_since > PAUSE",
+        "False",
+        "tests/sim/test_unwritable_stores.py::test_copies_that_watched_while_their_originals_were_off_watch_anew_after_a_full_store",
     ),
 )

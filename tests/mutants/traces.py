@@ -85,7 +85,7 @@ TRACES = (
                 "if moved is not None and moved > began + policy.leaderless and now - moved < policy.alive_watch:",
                 "if False:",
             ),
-            Edit("eco/core/decision.py", "return seen if self.alive_moved is None else", "return seen if True else"),
+            Edit("eco/core/decision.py", "(self.leaderless_since, self.watched_since)", "(self.leaderless_since,)"),
         ),
         (f"{BIRTHS}staging_on_the_store_of_a_production_founds_nothing_trace03[]",),
     ),

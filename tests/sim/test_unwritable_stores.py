@@ -145,6 +145,26 @@ def test_copies_that_have_seen_their_originals_beat_do_not_outwait_a_full_store(
     told(names, story, loses=True)
 
 
+def test_copies_that_watched_while_their_originals_were_off_watch_anew_after_a_full_store() -> None:
+    """They were paused, and the originals have come back while nobody could beat."""
+
+    async def story(stage: Stage) -> None:
+        await moved(stage, empty="abc")
+        for paused, seconds in ((True, 3 * LONG), (False, LONG)):
+            stage.store.full = not paused
+            for machine in stage.machines.values():
+                machine.set_paused(paused=paused)
+            await stage.for_seconds(seconds)
+
+        stage.store.full = False
+        await stage.for_seconds(30)
+        await originals_beat(stage, 4, every=15)
+
+        assert not founded(2)(stage)
+
+    told("abc", story, loses=True)
+
+
 def test_an_only_voter_that_has_moved_serves_although_the_store_is_full() -> None:
     async def story(stage: Stage) -> None:
         await moved(stage)
