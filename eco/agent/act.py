@@ -203,6 +203,8 @@ class Actor(Struct, frozen=True):
             first = FirstStart(pairs, token=step.charter.token, state="new")
         elif step.join is not None:
             first = FirstStart(step.join.initial_cluster, token=step.join.token, state="existing")
+        else:
+            self.world.data.note_removal("start.commit")
         command = argv(self.world.binaries, self.world.settings(o.instance), first)
         if stamp != disk.stamp or not disk.stamped:
             self.world.data.stamp("start.stamp", stamp)

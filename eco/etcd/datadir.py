@@ -12,8 +12,8 @@ An empty directory gets a stamp with a new incarnation, on the disk before the f
 no peer ever hears of an incarnation that a power cut could take back. A data set without a stamp
 is a plain etcd's; its incarnation is kept in memory until somebody stamps it.
 
-Whatever the stamp and the log say is read and never mended here. `--wal-dir` is not supported: log
-and data are read, and set aside, together.
+Whatever the stamp and the log say is read and never mended here, but see `eco.etcd.removals`. `--wal-dir` is not
+supported: log and data are read, and set aside, together.
 
 The swap puts a side directory in the place of `member/`: stamp `swapping`, rename `member/` aside, rename the new one
 in, stamp. From its first effect on it only goes forward; the same call finishes what another began.
@@ -38,7 +38,7 @@ from msgspec.structs import replace
 
 from eco.core.model import MEMBER, Data, Disk, Restored, Stamp
 from eco.errors import Bug, Corrupt, Unavailable
-from eco.etcd import asides, wal
+from eco.etcd import asides, removals, wal
 from eco.etcd.durable import Durable, exists, explained, is_dir
 from eco.etcd.holdings import Holdings
 from eco.etcd.ids import founder_id
@@ -72,6 +72,7 @@ class EtcdDirectory:
     def __init__(self, path: Path, me: str = "", on_effect: Callable[[str], None] = lambda _: None) -> None:
         self.path = path.absolute()
         self._me = me
+        self._on_effect = on_effect
         self._durable = Durable(on_effect)
         self._eco = self.path / "eco"
         self._member = self.path / "member"
@@ -185,6 +186,14 @@ class EtcdDirectory:
     def prepare(self, label: str) -> None:
         """As `DataDirectory.prepare`."""
         self._durable.make(label, self._member)
+
+    def note_removal(self, label: str) -> None:
+        """As `DataDirectory.note_removal`. What cannot be made sense of is etcd's to judge."""
+        _, found = self._holdings.look(running=False, whole=False)
+        with explained(self._member), suppress(Corrupt):
+            if index := removals.unnoted(self._member, found):
+                self._on_effect(label)
+                removals.note(self._member, index)
 
     def set_aside(self, label: str, why: str, then: Stamp) -> None:
         """Rename `member/`, if there is one, into `eco/old/` with a copy of its stamp, then write `then`.

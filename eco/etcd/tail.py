@@ -12,7 +12,7 @@ refuses (rafthttp: 412, "cluster ID mismatch"). And it must never lead, as an on
 the id of no member, and raft lets nobody stand for election who is not in its configuration (raft.go,
 promotable). The checksum rolls through all records, so the new ids are such as leave it as it is.
 
-Nothing here is atomic: a copy that was half written is thrown away.
+Nothing here is atomic: a copy that was half written is thrown away. (`eco.etcd.removals` appends to a sound original.)
 """
 
 from __future__ import annotations

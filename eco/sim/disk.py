@@ -174,6 +174,9 @@ class Directory:
         self._effect(label)
         self._volume.blank = True
 
+    def note_removal(self, label: str) -> None:
+        """As `DataDirectory.note_removal`; here no member forgets what it has applied."""
+
     def is_there(self) -> bool:
         """As `DataDirectory.is_there`."""
         return self._volume.files is not None
