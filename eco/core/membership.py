@@ -100,10 +100,11 @@ def _carry_out(view: View, change: Change | None) -> Step | None:
 
 
 def _refresh(view: View, records: tuple[Voter, ...], seq: int) -> WriteRoster | None:
-    """A roster of etcd's voters, when a record of one has become better, or a person has added or removed one."""
+    """A roster of etcd's voters, when a record of one has become better, or one has come or gone unannounced: by a
+    person, or by a change that was given up and is made after all."""
     if view.charter is None:
         return None
-    outdated = [v.name for v in records if view.recorded.get(v.member_id) != v]
+    outdated = [v.name for v in records if view.recorded.get(v.member_id) != v or view.replaced(v.member_id)]
     ids = {v.member_id for v in records}
     outdated += [v.name for voters in view.voter_sets[-1:] for v in voters if v.member_id not in ids]
     if not outdated:

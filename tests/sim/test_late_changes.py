@@ -1,0 +1,48 @@
+"""A change of voters that has timed out, and is not wanted any more, is made after all."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from eco.sim.stage import healthy
+from tests.sim.stories import INSTANT, WELL, isolate, leader, serving, told
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+    from eco.sim.machine import Machine
+    from eco.sim.stage import Stage
+
+
+def journaled(machine: Machine, step: str, *outcomes: str) -> Callable[[Stage], bool]:
+    def is_last(_: Stage) -> bool:
+        last = machine.agent.journal.last if machine.agent is not None else {}
+        return last.get("step") == step and str(last.get("outcome")).startswith(outcomes)
+
+    return is_last
+
+
+async def announced(stage: Stage) -> None:
+    """A fourth machine, d, has joined, and the roster of its promotion is written."""
+    await stage.for_seconds(20)
+    stage.provider.desired = 4
+    stage.add("d").start_agent()
+    await stage.until(lambda _: 1 in stage.judge.rosters, WELL, "announced", every=INSTANT)
+
+
+def test_a_voter_is_written_down_that_was_promoted_after_its_roster_was_superseded() -> None:
+    """By a call that was long on its way, or by a person. It would pass for one that was replaced."""
+
+    async def story(stage: Stage) -> None:
+        await announced(stage)
+        cluster, first = serving(stage), leader(stage)
+        (learner,) = set(cluster.members) - set(cluster.voters())
+        isolate(stage, "d")
+        await stage.until(journaled(first, "ConfirmRoster", "done"), WELL, "given up", every=INSTANT)
+        stage.network.heal()
+
+        cluster.promote(learner)
+
+        await stage.until(healthy("abcd"), WELL, "on record")
+
+    told("abc", story)
