@@ -154,6 +154,7 @@ class Actor(Struct, frozen=True):
                 # the voters of before, whose record ends here. To list alarms is an entry, and changes nothing. Once
                 # it is answered, most of the new voters also hold all that those of before have acknowledged.
                 await world.api.alarms(urls_of_leader(o))
+                await self._check_voters(step.roster, o)
                 await world.registry.confirm(step.roster)
                 return f"roster {step.roster.seq} is confirmed"
             case Adopt():
@@ -334,6 +335,14 @@ class Actor(Struct, frozen=True):
         if winner.nonce != roster.nonce:
             raise Refused(f"{winner.by} has written roster {step.seq} before me")
         return f"roster {step.seq} is written"
+
+    async def _check_voters(self, roster: Roster, o: Observation) -> None:
+        """The change of a roster that this one supersedes may have timed out, and lain in the log at the look. Behind a
+        later entry it is made, or never will be. Raises `Refused`."""
+        if len(view_of(o).pending) > 1:
+            members = await self.world.api.members(urls_of_leader(o), linearizable=True)
+            if {m.id for m in members if not m.is_learner} != {v.member_id for v in roster.voters}:
+                raise Refused(f"an earlier change was made after all: the voters are not those of roster {roster.seq}")
 
     async def _adopt(self, step: Adopt, o: Observation) -> str:
         disk, registry = seen.disk(o), seen.known(o.registry, "registry")

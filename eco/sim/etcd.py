@@ -5,7 +5,8 @@ by a majority of voters that hear each other and whose logs are no longer than i
 no majority any more. An entry is acknowledged once a majority of the voters has it on disk; what a follower holds
 beyond that the next leader overwrites; a member knows less to be committed than is. Membership is one list for all
 members: a change is known at once to who hears the leader. Logs share their beginnings, so that each is
-known by its last entry.
+known by its last entry. Where a cluster `defers`, a change that no majority takes at once stays in the leader's log,
+and is made when that entry is committed: by whichever leader, or never.
 
 What real etcd refuses is refused here with its words (server/etcdserver/server.go, api/membership/cluster.go): a peer
 URL that is taken, a second learner, an addition while a voter is not connected, a removal that breaks quorum, the
@@ -201,6 +202,10 @@ class Cluster:
     removed: tuple[Id, ...] = ()
     full: set[Id] = field(default_factory=set)
     """Who has raised NOSPACE: nothing is written until all of that is taken back."""
+    defers: bool = False
+    """A change of members waits for a majority, as in etcd. Else it is not begun without one."""
+    proposed: dict[Entry, Callable[[], None]] = field(default_factory=dict)
+    """The changes that were not made yet, by their entries."""
 
     # ------------------------------------------------------------ who is who
 
@@ -397,6 +402,8 @@ class Cluster:
         for each in reversed(new):
             if each.write:
                 self.acked(self, each)
+            if each in self.proposed:
+                self.proposed.pop(each)()
 
     def _apply(self, files: Files, *, at_once: bool) -> None:
         if at_once and files.log is not None and files.log.holds(self.committed):
@@ -431,8 +438,7 @@ class Cluster:
         lead, voters = self.leads(), self.voters()
         if len(voters) > 1 and (lead is None or len(self.supporters(lead)) < len(voters)):
             raise Refused("etcdserver: unhealthy cluster")
-        self._agree()
-        self.members[member] = Member(member, "", (url,), is_learner=True)
+        self._change(lambda: self.members.update({member: Member(member, "", (url,), is_learner=True)}))
 
     def promote(self, member: Id) -> None:
         """As etcd does, or refuses to."""
@@ -445,8 +451,7 @@ class Cluster:
         log = process.files.log if process is not None else None
         if lead is None or lead.files.log is None or log is None or log.index < 0.9 * lead.files.log.index:
             raise Refused("etcdserver: can only promote a learner member which is in sync with leader")
-        self._agree()
-        self.members[member] = replace(one, is_learner=False)
+        self._change(lambda: self.members.update({member: replace(one, is_learner=False)}))
 
     def remove(self, member: Id) -> None:
         """As etcd does, or refuses to."""
@@ -459,7 +464,9 @@ class Cluster:
             there = [i for i in rest if lead is not None and self.linked(lead, i)]
             if len(there) < majority(len(rest)):
                 raise Refused("etcdserver: re-configuration failed due to not enough started members")
-        self._agree(member)
+        self._change(lambda: self._drop(member), member)
+
+    def _drop(self, member: Id) -> None:
         del self.members[member]
         self.removed += (member,)
         if self.leader == member:
@@ -483,6 +490,22 @@ class Cluster:
             raise Refused("etcdserver: request timed out, waiting for the transferee")
         process.files.log = lead.files.log
         self.leader = to
+
+    def changing(self) -> bool:
+        """Whether the leader's log has a change that is not made yet."""
+        lead = self.leads()
+        return lead is not None and any(_holds(lead, entry) for entry in self.proposed)
+
+    def _change(self, make: Callable[[], None], *removed: Id) -> None:
+        """Raft drops a change while another is under way (raft.go, pendingConfIndex), and nobody is told."""
+        if self.changing():
+            return
+        self._agree(*removed)
+        lead = self.leads()
+        if self.defers and lead is not None and lead.files.log is not None and lead.files.log is not self.committed:
+            self.proposed[lead.files.log] = make
+        else:
+            make()
 
     def _agree(self, *removed: Id) -> None:
         """A change of members is an entry: once it is made, a majority of those before it holds all that was before."""

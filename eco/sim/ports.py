@@ -297,8 +297,10 @@ class StageEtcd(Port):
     async def alarms(self, urls: Sequence[str]) -> tuple[tuple[Id, str], ...]:
         """As `EtcdApi.alarms`."""
         cluster, process = await self._voting(urls)
-        if cluster.led(process) is None or not cluster.commits():
+        if cluster.led(process) is None or not (cluster.commits() or cluster.defers):
             await self._silence(LOOK)
+        if cluster.defers and not await self._committed(cluster, LOOK):
+            raise Unavailable("no answer")
         return tuple((member, NOSPACE) for member in sorted(cluster.full))
 
     async def disarm(self, urls: Sequence[str], member: Id, alarm: str) -> None:
@@ -347,14 +349,26 @@ class StageEtcd(Port):
         """The cluster that will make a change, as it has a leader: it was asked to."""
         cluster, process = await self._answering(urls)
         one = cluster.members.get(process.files.member)
-        if cluster.led(process) is None or one is None or one.is_learner or not cluster.commits():
+        begun = cluster.commits() or (cluster.defers and what.startswith(("add", "promote", "remove")))
+        if cluster.led(process) is None or one is None or one.is_learner or not begun:
             await self._silence(ONE_CHANGE)
         if process.mistrusts and what.startswith(("add", "remove")):
             raise Refused("etcdserver: unhealthy cluster")
         self._machine.told("effect", what)
         return cluster, process
 
+    async def _committed(self, cluster: Cluster, patience: float) -> bool:
+        """Whether an entry that is proposed now is committed in time, and so all that lies before it."""
+        end = self._stage.loop.time() + patience
+        while cluster.leads() is None or cluster.changing() or not cluster.commits():
+            if self._stage.loop.time() > end:
+                return False
+            await asyncio.sleep(patience / 20)
+        return True
+
     async def _changed(self, cluster: Cluster, process: Etcd) -> None:
+        if cluster.changing():
+            await self._silence(ONE_CHANGE)
         process.listed = dict(cluster.members)
         self._stage.poke(cluster)
         await self._return(process.machine, ONE_CHANGE)

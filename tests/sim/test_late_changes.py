@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from eco.sim.stage import healthy
-from tests.sim.stories import INSTANT, WELL, isolate, leader, serving, told
+from tests.sim.stories import INSTANT, WELL, destroy, followers, founded, isolate, leader, serving, told
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -44,5 +44,31 @@ def test_a_voter_is_written_down_that_was_promoted_after_its_roster_was_supersed
         cluster.promote(learner)
 
         await stage.until(healthy("abcd"), WELL, "on record")
+
+    told("abc", story)
+
+
+def test_no_roster_is_confirmed_that_a_late_promotion_has_overtaken() -> None:
+    """Two of four are lost then, which would be one of three."""
+
+    async def story(stage: Stage) -> None:
+        cluster, first = serving(stage), leader(stage)
+        lagging = [files for each in followers(stage) if (files := each.volume.files)]
+        await announced(stage)
+        cluster.defers = True
+        for files in lagging:
+            files.starved = True
+        await stage.until(lambda _: cluster.changing(), WELL, "proposed", every=INSTANT)
+        isolate(stage, "d")
+        await stage.until(journaled(first, "ConfirmRoster", "begins"), WELL, "given up", every=INSTANT)
+        for files in lagging:
+            files.starved = False
+        stage.poke(cluster)
+        await stage.until(journaled(first, "ConfirmRoster", "done", "failed"), WELL, "answered", every=INSTANT)
+        assert len(cluster.voters()) == 4
+
+        destroy(stage, [first.name, "d"])
+
+        await stage.until(founded(2), WELL, "recovered")
 
     told("abc", story)
