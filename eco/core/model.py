@@ -848,6 +848,8 @@ class Report(Struct, frozen=True):
     """The former voters on record whose removal its database had applied when it was last read."""
     forced: bool = False
     """Its data has removed most voters by itself: how far that log goes says nothing of anybody else's."""
+    expelled: bool = False
+    """Its etcd has ended as a removed member, as a roster has announced that is not confirmed."""
 
 
 # ---------------------------------------------------------------- the whole

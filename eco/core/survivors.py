@@ -41,12 +41,24 @@ def breach(view: View, also: frozenset[Id] = frozenset()) -> str:
         if broken_by([v.member_id for v in voters], [v.member_id for v in lost]):
             how = listed([f"{v.name} ({view.evidence(v).value})" for v in lost])
             return f"of {len(voters)} voters {how} will not come back: quorum is lost for good"
-    return _displaced(view, also) or forgetful(view, also)
+    return _deserted(view, also) or _displaced(view, also) or forgetful(view, also)
 
 
 def _lost(view: View, voter: Voter, also: frozenset[Id]) -> bool:
     evidence = view.evidence(voter)
     return evidence in LOST or (evidence is Evidence.UNKNOWN and voter.member_id in also)
+
+
+def _deserted(view: View, also: frozenset[Id]) -> str:
+    """A removed member has ended, and those that are left cannot elect without it where they go by the voters of
+    before: the leader alone knew that the removal was committed, and is lost, or has forgotten that in a power cut."""
+    ended = {r.member_id for r in view.reports.values() if r.expelled} | ({view.my_id} if view.expelled else set())
+    for voters in view.voter_sets:
+        lost = {v.member_id for v in voters if _lost(view, v, also)}
+        if broken_by([v.member_id for v in voters], lost | ended):
+            names = listed([v.name for v in voters if v.member_id in ended])
+            return f"{names} was removed and has ended, and who has not heard of that finds no quorum without it"
+    return ""
 
 
 def _displaced(view: View, also: frozenset[Id]) -> str:

@@ -664,6 +664,14 @@ class View:
         """The former voters on record whose removal my data holds: it has all that they were sent."""
         return tuple(i for i in self.disk.removed if self.replaced(i)) if self.disk is not None else ()
 
+    @property
+    def expelled(self) -> bool:
+        """My etcd has ended as a removed member, as a roster has announced that is not confirmed. It votes no more,
+        and who has not heard that the removal was committed still counts on it."""
+        process = self.o.process
+        announced = any(self.my_id not in {v.member_id for v in roster.voters} for roster in self.pending)
+        return announced and isinstance(process, Stopped) and process.exit is Exit.REMOVED
+
     def _aside(self, voter: Voter) -> bool:
         """Whether its own node has set this very data set aside: it takes part in nothing any more, and its log is
         compared like every other."""

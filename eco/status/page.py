@@ -316,6 +316,7 @@ def _report(o: Observation, d: Decision, holding: Holding, *, volume: str, waiti
         lent=view.lent,
         dropped=view.dropped,
         forced=view.forced,
+        expelled=view.expelled,
     )
 
 

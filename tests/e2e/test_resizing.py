@@ -3,17 +3,20 @@
 from __future__ import annotations
 
 import itertools
+from contextlib import suppress
+from signal import SIGSTOP
 from typing import TYPE_CHECKING
 
 import pytest
 
+from tests.e2e.gateway import NoAnswerError
 from tests.e2e.patience import CROWDED, eventually
-from tests.e2e.recovery import QUICK, destroy, power_off, revive, snapshots
+from tests.e2e.recovery import QUICK, arm, destroy, lead, make_fragile, met, power_off, revive, snapshots
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from tests.e2e.harness import Fleet
+    from tests.e2e.harness import Fleet, Node
 
 pytestmark = pytest.mark.long
 
@@ -91,3 +94,39 @@ def test_a_voter_that_was_just_removed_is_awaited_when_the_others_are_lost(new_f
 
     fleet.healthy(90, ["a", "b"])
     assert list(a.etcd.everything("only/")) == ["only/on/disks"]
+
+
+def removes(node: Node, member: str) -> bool:
+    """etcd refuses until its members have been connected for some seconds."""
+    with suppress(NoAnswerError):
+        node.etcd.remove_member(member)
+        return True
+    return False
+
+
+def test_a_leader_that_has_forgotten_a_removal_goes_on_without_that_member(new_fleet: Callable[..., Fleet]) -> None:
+    """etcd notes a commit with its next entry, and none follows. The agent stands still at the roster, so that the
+    removal is made in its place."""
+    fleet = new_fleet("ab", extra=QUICK)
+    a, b = fleet.nodes.values()
+    make_fragile(fleet, a, only="os.link .*rosters", end=SIGSTOP)
+    fleet.start()
+    fleet.healthy(30)
+    lead(fleet, a)
+    eventually(lambda: snapshots(fleet), 40, "the first snapshot")
+    a.etcd.put("only/on/disks", "1")
+    member = fleet.ids()["b"]
+    arm(a)
+    fleet.group.desired = 1
+    fleet.group.publish()
+    eventually(lambda: met(a), 20, "the removal is announced", explain=fleet.picture)
+    (a.home / "armed").unlink()
+
+    eventually(lambda: removes(a, member), 20, "etcd removes b", explain=fleet.picture)
+    eventually(lambda: b.etcd_pid() is None, 20, "b has ended", explain=fleet.picture)
+    a.kill_etcd()
+    a.resume_agent()
+
+    fleet.healthy(60, ["a"])
+    assert list(a.etcd.everything("only/")) == ["only/on/disks"]
+    assert fleet.founded()[-1].get("loss") is None
