@@ -47,3 +47,12 @@ def test_a_removal_that_no_roster_has_announced_does_not_count() -> None:
     o = scene(mine(), {"b": None, "c": None}, process=REMOVED)
 
     assert not View(o).expelled
+
+
+def test_it_is_awaited_by_name_where_it_is_silent() -> None:
+    """After `eco leave` its agent ends with its etcd."""
+    rosters = (roster(1, "ab"), roster(2, "a", confirmed=False))
+
+    decision = settled(scene(mine(), {"b": None}, rosters=rosters, process=RUNNING))
+
+    assert decision.because == "no quorum serves; awaiting b; to go on without, ask eco recover"
