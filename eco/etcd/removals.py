@@ -38,6 +38,8 @@ def unnoted(member: Path, found: Findings) -> int:
     _, index = wal.find(member / "wal", _REMOVAL, since=log.commit)
     if not log.commit < index <= found.committed or is_locked(member / DATABASE):
         return 0
+    if wal.read_to_end(member / "wal", since=index)[0].commit >= index:  # a glance misses a commit before many entries
+        return 0
     applied = bolt.read(member / DATABASE)
     return index if wal.term_at(member / "wal", applied.consistent_index) == applied.term > 0 else 0
 

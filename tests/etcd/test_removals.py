@@ -1,5 +1,6 @@
 from __future__ import annotations
 
+import asyncio
 from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
@@ -10,7 +11,7 @@ from eco.etcd.client import EtcdClient
 from eco.etcd.datadir import EtcdDirectory
 from eco.etcd.holdings import Holdings
 from tests.etcd.servers import founders, serving, until
-from tests.etcd.stored import fingerprint
+from tests.etcd.stored import Stored, fingerprint, leader_first
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -49,3 +50,26 @@ async def test_a_removal_is_noted_once_and_only_where_the_database_has_applied_i
     assert (effects, fingerprint(member)) == (["noted"], once)
     async with serving([a], client := EtcdClient()):
         assert [each.id for each in await client.members(a.urls, linearizable=True)] == [mine.member_id]
+
+
+async def test_no_commit_is_taken_back_where_a_log_ends_in_many_entries_that_nobody_took(
+    each_etcd: Binaries, addresses: Addresses, tmp_path: Path
+) -> None:
+    """A glance finds no commit index among them. With that of an old removal, etcd would go by the voters of then."""
+    servers = founders(each_etcd.etcd, addresses.several(3), tmp_path, ["--strict-reconfig-check=false"])
+    stored = Stored()
+    async with serving(servers, client := EtcdClient()):
+        first, second, third = await leader_first(servers, client)
+        await client.alarms(first.urls)  # a leader takes no change before it has committed something
+        await client.remove(first.urls, (await client.status(third.urls)).member_id)
+        await stored.put(first, "one", "two")
+        second.kill()
+        await asyncio.gather(*(stored.is_acknowledged(first, f"in vain {number}", 1) for number in range(40)))
+    await stored.close()
+    member, effects = first.directory / "member", list[str]()
+    before = fingerprint(member)
+    assert wal.read(first.wal, whole=False).commit < wal.read(first.wal).commit
+
+    EtcdDirectory(first.directory, on_effect=effects.append).note_removal("noted")
+
+    assert (effects, fingerprint(member)) == ([], before)
