@@ -662,7 +662,8 @@ class View:
     @property
     def dropped(self) -> tuple[Id, ...]:
         """The former voters on record whose removal my data holds: it has all that they were sent."""
-        return tuple(i for i in self.disk.removed if self.replaced(i)) if self.disk is not None else ()
+        former = {voter.member_id for _, voter in self.former_since(self.generation)}
+        return tuple(i for i in self.disk.removed if i in former) if self.disk is not None else ()
 
     @property
     def expelled(self) -> bool:

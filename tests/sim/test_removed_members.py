@@ -369,6 +369,25 @@ def test_the_order_that_is_asked_for_gives_up_one_that_an_earlier_generation_has
     told("abc", story, loses=True)
 
 
+def test_it_is_not_awaited_where_a_survivor_of_the_generation_before_has_applied_its_removal() -> None:
+    async def story(stage: Stage) -> None:
+        await stage.for_seconds(20)
+        leaves, stage.provider.desired = stage.machines["e"], 4
+        leaves.presence = Presence.LEAVING
+        await stage.until(healthy("abcd"), WELL, "removed")
+        leaves.lose_power()
+        await stage.for_seconds(3)
+
+        for name in "cd":
+            wipe(stage.machines[name])
+        await stage.until(founded(2), WELL, "recovered", every=INSTANT)
+        wipe(stage.machines[stage.judge.charters[2].by])
+
+        await stage.until(founded(3), WELL, "recovered again")
+
+    told("abcde", story, loses=True)
+
+
 def test_one_that_is_paused_and_holds_the_best_data_is_said_to_be_in_the_way() -> None:
     async def story(stage: Stage) -> None:
         c = await removed(stage)
