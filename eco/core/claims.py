@@ -210,8 +210,8 @@ def _removed(view: View, memory: Memory, policy: Policy) -> str:
         return ""
     generation = min(source.generation, view.newest) if (source := best(view)) is not None else view.newest
     applied = {(generation, member) for member in removals(view, generation)}
-    former = (v for number, v in view.former_since(generation) if (number, v.member_id) not in applied)
-    names = sorted({v.name for v in former if _is_away(view, v)})
+    former = ((number, v) for number, v in view.former_since(generation) if (number, v.member_id) not in applied)
+    names = sorted({v.name for number, v in former if _is_away(view, v, number)})
     if not names:
         return ""
     doubt = "which was removed, and whose disk may hold more than is here: start it on that disk"
@@ -230,12 +230,14 @@ def _forced_beside(view: View) -> str:
     return f"{either}: eco recover --yes goes on with the forced data; for the other, move the forced data away"
 
 
-def _is_away(view: View, former: Voter) -> bool:
-    """Its instance is listed, and nothing is known of its disk. Who stays has begun anew once it reports as a voter
-    or with data. An order can only name who is present: any gives up who is being taken away."""
+def _is_away(view: View, former: Voter, generation: int) -> bool:
+    """Its instance is listed, and nothing is known of its disk. Who stays has begun anew once it reports with data, or
+    has voted again since. An order can only name who is present: any gives up who is being taken away."""
     said, report = view.presence(former.name), view.reports.get(former.name)
     holding = view.holding if former.name == view.o.me else report.holding if report is not None else None
-    votes = any(v.name == former.name for voters in view.voter_sets for v in voters)
+    past = view.registry.past if view.registry is not None else {}
+    since = (*view.voter_sets, *(voters for number, voters in past.items() if number >= generation))
+    votes = any(v.name == former.name for voters in since for v in voters)
     anew = holding is not None and (votes or holding.is_something)
     stays = said is Presence.PRESENT and not anew and former.name not in view.named_lost
     there = stays or (said is Presence.LEAVING and not view.orders)

@@ -11,6 +11,7 @@ from eco.core.model import Presence
 from eco.core.policy import Policy
 from eco.core.sight import Known
 from eco.orders.prospect import prospect
+from eco.sim.disk import Volume
 from eco.sim.stage import healthy
 from tests.sim.stories import (
     AVAILABLE,
@@ -29,7 +30,6 @@ from tests.sim.test_restored_stores import looked, recover
 from tests.sim.test_set_back import power_cycled
 
 if TYPE_CHECKING:
-    from eco.sim.disk import Volume
     from eco.sim.machine import Machine
     from eco.sim.stage import Stage
 
@@ -386,6 +386,31 @@ def test_it_is_not_awaited_where_a_survivor_of_the_generation_before_has_applied
         await stage.until(founded(3), WELL, "recovered again")
 
     told("abcde", story, loses=True)
+
+
+@pytest.mark.parametrize("twice", [False, True])
+def test_it_is_not_awaited_where_it_has_voted_again_on_another_volume(*, twice: bool) -> None:
+    """No snapshot has followed. It is the same where the next generation is lost, too."""
+
+    async def story(stage: Stage) -> None:
+        a, b, c = stage.machines.values()
+        await stage.until(lambda _: bool(stage.snapshots), WELL, "backed up")
+        before = set(stage.store.objects)
+        c.mount(Volume("another"))
+        await stage.until(lambda _: c.process is not None, WELL, "joined")
+        await stage.until(healthy("abc"), WELL, "replaced")
+        await stage.for_seconds(100)
+        stage.store.corrupt = {key for key in stage.store.objects.keys() - before if key.endswith(".zst")}
+
+        wipe(b)
+        wipe(c)
+        if twice:
+            await stage.until(founded(2), WELL, "recovered from a", every=INSTANT)
+        wipe(a)
+
+        await stage.until(founded(2 + twice), WELL, "recovered")
+
+    told("abc", story, loses=True)
 
 
 def test_one_that_is_paused_and_holds_the_best_data_is_said_to_be_in_the_way() -> None:
