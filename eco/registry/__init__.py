@@ -345,8 +345,9 @@ class Registry:
         Raises `Unavailable`, `Refused`.
         """
         greeting = Greeting(incarnation, nonce, self._name, self._wall(), authority)
-        await self._ask(self._store.create(self._at(key(greeting)), dump(greeting)))
-        await self._ask(self._store.replace(self._at(_TRIED), b"{}"))
+        created = self._store.create(self._at(key(greeting)), dump(greeting))
+        replaced = self._store.replace(self._at(_TRIED), b"{}")
+        await self._ask(together((created, replaced)))  # in turn they would have half the time that a beat has
 
     async def found(  # noqa: PLR0913 — a charter has that many parts
         self,

@@ -41,6 +41,8 @@ class Objects:
     down: str = ""
     full: bool = False
     write_once: bool = False
+    syncing: float = 0.0
+    """Seconds that it takes to create or replace, more than to answer."""
     records_only: bool = False
     """It holds no snapshots, as ConfigMaps do."""
     shaky: float = 0.0
@@ -74,7 +76,7 @@ class Objects:
     def recover(self) -> None:
         """It is well."""
         self.down, self.full, self.shaky, self.mute, self.delay = "", False, 0.0, False, (0.002, 0.03)
-        self.write_once = False
+        self.write_once, self.syncing = False, 0.0
 
     def heal(self) -> None:
         """All is well, but for what is corrupt."""
@@ -102,7 +104,7 @@ class StageStore:
         """As `Store.create`."""
         await self._reach()
         objects = self._objects
-        self._takes()
+        await self._takes()
         fate = objects.rng.random() / objects.shaky if objects.shaky else 1.0
         if fate < 1 / 3:
             raise Unavailable("the request was lost")
@@ -136,7 +138,7 @@ class StageStore:
     async def replace(self, key: str, data: bytes) -> None:
         """As `Store.replace`."""
         await self._answer()
-        self._takes()
+        await self._takes()
         if self._objects.write_once and key in self._objects.objects:
             raise Refused("the store denies overwriting")
         self._objects.objects[key] = data
@@ -173,7 +175,9 @@ class StageStore:
     async def close(self) -> None:
         """Nothing is held."""
 
-    def _takes(self) -> None:
+    async def _takes(self) -> None:
+        if self._objects.syncing:
+            await asyncio.sleep(self._objects.syncing)
         if self._objects.full:
             raise Unavailable("no space left on device")
         if self._me in self._objects.readers:

@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from tests.sim.stories import LONG, WELL, followers, founded, generations, isolate, told, wipe
+from tests.sim.stories import LONG, WELL, destroy, followers, founded, generations, isolate, told, wipe
 from tests.sim.test_copied_machines import moved, originals_beat
 
 if TYPE_CHECKING:
@@ -63,6 +63,21 @@ def test_a_sign_of_life_that_cannot_be_replaced_proves_nothing() -> None:
         await stage.for_seconds(LONG)
 
     assert generations(told("abc", story)) == [1]
+
+
+def test_a_store_that_takes_every_write_in_time_is_watched() -> None:
+    """Two of them, one after the other, take longer than one may."""
+
+    async def story(stage: Stage) -> None:
+        await stage.until(lambda stage: bool(stage.snapshots), WELL, "backed up")
+
+        stage.store.syncing = 3.0
+        destroy(stage, "abc")
+        stage.add("d").start_agent()
+
+        await stage.until(founded(2), WELL, "recovered")
+
+    told("abc", story, loses=True)
 
 
 async def room_first_for(stage: Stage, name: str) -> None:
