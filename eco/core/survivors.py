@@ -53,7 +53,7 @@ def _deserted(view: View, also: frozenset[Id]) -> str:
     """A removed member has ended, and those that are left cannot elect without it where they go by the voters of
     before: the leader alone knew that the removal was committed, and is lost, or has forgotten that in a power cut."""
     ended = {r.member_id for r in view.reports.values() if r.expelled} | ({view.my_id} if view.expelled else set())
-    for voters in view.voter_sets:
+    for voters in view.voter_sets if ended else ():
         lost = {v.member_id for v in voters if _lost(view, v, also)}
         if broken_by([v.member_id for v in voters], lost | ended):
             names = listed([v.name for v in voters if v.member_id in ended])

@@ -1562,4 +1562,32 @@ FOUND = (
         "return _displaced",
         "tests/core/test_unconfirmed_removals.py::test_the_removed_member_freezes_its_data_for_them",
     ),
+    mutant(
+        "found: a commit is taken back",
+        "eco/etcd/removals.py",
+        "[0].commit >= index:",
+        "[0].commit < 0:",
+        "tests/etcd/test_removals.py::test_no_commit_is_taken_back_where_a_log_ends_in_many_entries_that_nobody_took",
+    ),
+    mutant(
+        "found: an earlier generation's survivor tells of no removal",
+        "eco/core/view.py",
+        "self.former_since(self.generation)",
+        "self.former_since(self.newest)",
+        "tests/sim/test_removed_members.py::test_it_is_not_awaited_where_a_survivor_of_the_generation_before_has_applied_its_removal",
+    ),
+    mutant(
+        "found: who has voted again is awaited for its old disk",
+        "eco/core/claims.py",
+        "past.items() if number >= generation))",
+        "past.items() if False))",
+        "tests/sim/test_removed_members.py::test_it_is_not_awaited_where_it_has_voted_again_on_another_volume[True]",
+    ),
+    mutant(
+        "found: two writes share the time of one",
+        "eco/registry/__init__.py",
+        "await self._ask(together((created, replaced)))",
+        "await self._ask(created); await self._ask(replaced)",
+        "tests/sim/test_unwritable_stores.py::test_a_store_that_takes_every_write_in_time_is_watched",
+    ),
 )
