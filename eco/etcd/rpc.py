@@ -7,7 +7,6 @@ start must not wait for. Nothing of grpc is seen outside.
 from __future__ import annotations
 
 import asyncio
-import contextlib
 import time
 from operator import attrgetter
 from typing import TYPE_CHECKING, Any
@@ -69,6 +68,12 @@ _SHUT_OUT = {
 }
 """What etcd says to whom it does not know, or not any more: a simple token ends with its member, a signed one with the
 next change of any user."""
+_WRONG_LOGIN = "authentication failed"
+"""Said of a user that is not there, and of a wrong password; without a quorum a log-in times out instead."""
+_WAY_IN = (
+    "authentication is on, and eco has no login that etcd takes: "
+    "write root's password as etcd.init-acl.root-password, and restart eco"
+)
 LOGIN_PAUSE, LOGIN_PACE = 0.2, 5.0
 """Seconds after a log-in before there is another one, and the most that they grow to where one follows the other: each
 costs etcd some 70 ms of a core."""
@@ -105,6 +110,8 @@ class Wire:
         self._open: dict[tuple[str, Tls | None], _Connection] = {}
         self._token = ""
         """The newest."""
+        self._shut_out = False
+        """Whether there was no login, or etcd took none at the last log-in and called one wrong."""
         self._entering = asyncio.Lock()
         self._pause, self._not_before = LOGIN_PAUSE, -LOGIN_PACE
 
@@ -123,9 +130,12 @@ class Wire:
             shown = connection.token
             try:
                 return await self._sent(connection, method, message, url, max(end - time.monotonic(), 0.0))
-            except Denied:
-                if not await self._enter(connection, url, shown, end):
-                    raise
+            except Denied as denied:
+                if await self._enter(connection, url, shown, end):
+                    continue
+                if self._shut_out:
+                    raise Denied(f"{denied}; {_WAY_IN}") from denied
+                raise
         return await self._sent(connection, method, message, url, max(end - time.monotonic(), 0.0))
 
     async def _sent(self, to: _Connection, method: str, message: Any, url: str, seconds: float) -> Any:
@@ -158,17 +168,23 @@ class Wire:
             if to.token != shown:
                 return True
             logins, now = self._logins(), time.monotonic()
+            self._shut_out |= not logins
             if not logins or now < self._not_before:
                 return False
+            self._shut_out = False
             self._pause = min(self._pause * 2, LOGIN_PACE) if now < self._not_before + LOGIN_PACE else LOGIN_PAUSE
             self._token = to.token = ""
             self._not_before = now + self._pause
             for at, connection in sorted(self._open.items(), key=lambda each: each[0][0] != url):
                 for login in logins:
                     request = messages.AuthenticateRequest(name=login.user, password=login.password)
-                    with contextlib.suppress(Unavailable, Refused, Corrupt):
+                    try:
                         seconds = max(end - time.monotonic(), 0.0)
                         self._token = to.token = (await self._sent(connection, _LOG_IN, request, at[0], seconds)).token
+                    except (Unavailable, Refused, Corrupt) as fault:
+                        self._shut_out |= _WRONG_LOGIN in str(fault)
+                    else:
+                        self._shut_out = False
                         return True
             return shown != ""
 

@@ -96,6 +96,39 @@ async def test_authentication_that_is_turned_on_by_hand_blinds_no_agent(chief: C
     await stranger.close()
 
 
+@pytest.mark.parametrize("lost", ["its user", "the secret"])
+async def test_an_agent_that_is_shut_out_says_how_it_is_let_in_again(lost: str, chief: Chief) -> None:
+    await chief.turn()
+    await chief.api.auth(chief.server.urls, "UserAdd", name=ROOT, password="by hand")  # noqa: S106
+    await chief.api.auth(chief.server.urls, "UserGrantRole", user=ROOT, role=ROOT)
+    if lost == "its user":
+        await chief.api.auth(chief.server.urls, "UserDelete", name=AGENT)
+    else:
+        chief.shared = chief.secrets("of a new disk")
+
+    await chief.api.auth(chief.server.urls, "AuthEnable")
+
+    for _ in ("after a log-in", "in the pause before the next"):
+        with pytest.raises(Denied, match=r"write root's password as etcd\.init-acl\.root-password, and restart eco"):
+            await chief.api.members(chief.server.urls, linearizable=False)
+
+
+async def test_an_agent_that_is_let_in_again_asks_for_no_password(chief: Chief) -> None:
+    await chief.api.auth(chief.server.urls, "UserAdd", name="guest", password="of guest")  # noqa: S106
+    chief.acl = GIVEN
+    await chief.turn()
+    known: list[Login] = []
+    guest = EtcdClient(logins=lambda: known)
+    with pytest.raises(Denied, match="root-password"):
+        await guest.auth(chief.server.urls, "UserList")
+
+    known.append(Login("guest", "of guest"))
+
+    with pytest.raises(Denied, match=r"permission denied$"):
+        await guest.auth(chief.server.urls, "UserList")
+    await guest.close()
+
+
 async def test_users_are_seen_to_once_for_each_leadership(chief: Chief) -> None:
     await chief.turn()
     o, before = await chief.look(), calls_about_users(chief)
