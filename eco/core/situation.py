@@ -429,6 +429,13 @@ def _served_by_others(view: View) -> str:
     return f"the cluster in this store serves through {listed(serving)}, whom the provider does not list: {way_out}"
 
 
+def _nobody(*, lasts: bool) -> str:
+    """An etcd that tells nothing, as with authentication and no quorum, hides a voter that was added by hand."""
+    if lasts:
+        return "nobody is missing, and no election takes so long: mend what an alarm names, else ask eco recover"
+    return "nobody is missing: it may be an election"
+
+
 def _missed(view: View, memory: Memory, policy: Policy) -> str:
     """Who is awaited, and every way out."""
     newest = {v.name: v for voters in view.known_sets for v in voters}
@@ -436,10 +443,11 @@ def _missed(view: View, memory: Memory, policy: Policy) -> str:
     added = (m for m in view.voters if view.recorded and m.id not in view.recorded and view.status_of(m.id) is None)
     awaited = [*(v.name for v in voters), *(f"{view.name_of(m)} (a voter on no record)" for m in added)]
     reason = unusable(view, policy)
-    nobody = "nobody else is missing" if reason else "nobody is missing: it may be an election"
-    whom = f"awaiting {listed(sorted(awaited))}" if awaited else nobody
     since = memory.leaderless_since
-    if awaited and since is not None and view.o.now - since >= policy.unhealthy_member_ttl:
+    lasts = since is not None and view.o.now - since >= policy.unhealthy_member_ttl
+    nobody = "nobody else is missing" if reason else _nobody(lasts=lasts)
+    whom = f"awaiting {listed(sorted(awaited))}" if awaited else nobody
+    if awaited and lasts:
         whom = f"{whom}; to go on without, ask eco recover"
     if deleted := sorted(v.name for v in voters if view.deleted(v)):
         said = f"a new one in its place tells whether the data is lost, or you do: eco recover --lost {deleted[0]}"
