@@ -850,6 +850,8 @@ class Report(Struct, frozen=True):
     """Its data has removed most voters by itself: how far that log goes says nothing of anybody else's."""
     expelled: bool = False
     """Its etcd has ended as a removed member, as a roster has announced that is not confirmed."""
+    voters: tuple[Id, ...] = ()
+    """Who votes, by its own etcd or data; nobody where it does not know."""
 
 
 # ---------------------------------------------------------------- the whole

@@ -41,7 +41,7 @@ def breach(view: View, also: frozenset[Id] = frozenset()) -> str:
         if broken_by([v.member_id for v in voters], [v.member_id for v in lost]):
             how = listed([f"{v.name} ({view.evidence(v).value})" for v in lost])
             return f"of {len(voters)} voters {how} will not come back: quorum is lost for good"
-    return _deserted(view, also) or _displaced(view, also) or forgetful(view, also)
+    return _deserted(view, also) or _displaced(view, also) or forgetful(view, also) or _unaware(view, also)
 
 
 def _lost(view: View, voter: Voter, also: frozenset[Id]) -> bool:
@@ -92,6 +92,22 @@ def forgetful(view: View, also: frozenset[Id] = frozenset()) -> str:
 def _gave_nothing(view: View, report: Report) -> bool:
     """Whether a damaged log, frozen for the next number, has turned out to be of no use for it (`offered`)."""
     return report.holding is Holding.DAMAGED and report.frozen == view.next_number and not report.last_index
+
+
+def _unaware(view: View, also: frozenset[Id]) -> str:
+    """A voter has not heard that its promotion was committed, and who has finds no quorum without it. It never stands,
+    and refuses its vote to every shorter log (raft.go, promotable); the leader, whose log was as long, is lost."""
+    told = {r.member_id: (r.is_learner, r.voters) for r in view.reports.values()}
+    told[view.my_id] = (view.mine is not None and view.mine.mine.is_learner, view.my_voters)
+    learners = {member for member, (is_learner, own) in told.items() if is_learner or (own and member not in own)}
+    for voters in view.voter_sets:
+        ids, lost = {v.member_id for v in voters}, {v.member_id for v in voters if _lost(view, v, also)}
+        here = _here(view, [v for v in voters if v.member_id not in lost])
+        known = any(set(told[v.member_id][1]) == ids for v in here if v.member_id in told)
+        if lost and known and len(here) == len(ids - lost) and broken_by(ids, lost | learners):
+            names = listed([v.name for v in here if v.member_id in learners])
+            return f"{names} has not heard of its promotion, and those who have find no quorum without it"
+    return ""
 
 
 def astray(view: View) -> str:

@@ -511,6 +511,11 @@ class View:
         return self.records(tuple(Member(i, "", urls[i]) for i in urls))
 
     @property
+    def my_voters(self) -> tuple[Id, ...]:
+        """Their ids, sorted: who votes, as far as my member knows."""
+        return tuple(sorted(voter.member_id for voter in self.logged))
+
+    @property
     def known_sets(self) -> tuple[tuple[Voter, ...], ...]:
         """The voter sets that may be in force; without the records, the one in my own log."""
         return self.voter_sets or (self.logged,)
