@@ -1535,10 +1535,10 @@ FOUND = (
         "tests/sim/test_unwritable_stores.py::test_a_sign_of_life_that_cannot_be_replaced_proves_nothing",
     ),
     mutant(
-        "found: what cannot be read is never set aside",
+        "found: what cannot be read is deleted",
         "eco/etcd/holdings.py",
-        "suppress(OSError, Unavailable, Corrupt)",
-        "suppress(Corrupt)",
+        "read.revision > 1\n            )\n        return False",
+        "read.revision > 1\n            )\n        return True",
         "tests/etcd/test_datadir.py::test_what_the_disk_does_not_give_is_set_aside_unread",
     ),
     mutant(
@@ -1589,5 +1589,12 @@ FOUND = (
         "await self._ask(together((created, replaced)))",
         "await self._ask(created); await self._ask(replaced)",
         "tests/sim/test_unwritable_stores.py::test_a_store_that_takes_every_write_in_time_is_watched",
+    ),
+    mutant(
+        "found: who has not heard of its promotion counts for a quorum",
+        "eco/core/survivors.py",
+        " or _unaware(view, also)",
+        "",
+        "tests/core/test_unconfirmed_promotions.py::test_the_cluster_goes_on_from_its_log_where_the_leader_is_lost",
     ),
 )
