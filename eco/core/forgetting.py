@@ -150,7 +150,8 @@ def _awaited(view: View, committed: int, *, patient: bool) -> str:
         return ""
     unheard = [name for name in silent if name not in view.reports]
     way_out = f"or say that it is lost: eco recover --lost {unheard[0]}" if unheard else "or go on without: eco recover"
-    return f"{lacks}: awaiting {listed(silent)}, who may have them; {way_out}"
+    resume = "".join(f"; or run `eco resume` on {name}, which has them" for is_paused, name in holders if is_paused)
+    return f"{lacks}: awaiting {listed(silent)}, who may have them{resume}; {way_out}"
 
 
 def _off_the_record(view: View, memory: Memory) -> str:

@@ -179,7 +179,10 @@ def test_whose_loss_is_said_may_still_have_most() -> None:
     told("abc", story, snapshots_every=100 * OFTEN)
 
 
-def test_images_await_an_intact_voter_that_is_paused_and_say_so() -> None:
+@pytest.mark.parametrize("throw", range(4))
+def test_images_await_an_intact_voter_that_is_paused_and_say_so(throw: int) -> None:
+    """Also at a look at which the other intact one does not tell how far it has come."""
+
     async def story(stage: Stage) -> None:
         before = await power_cycled(stage)
         await stage.for_seconds(2 * OFTEN)
@@ -195,4 +198,4 @@ def test_images_await_an_intact_voter_that_is_paused_and_say_so() -> None:
         on(stage, "e")
         await stage.until(healthy("abcde"), WELL, "well")
 
-    told("abcde", story, snapshots_every=OFTEN)
+    told("abcde", story, snapshots_every=OFTEN, throw=throw)
