@@ -104,9 +104,9 @@ def _unaware(view: View, also: frozenset[Id]) -> str:
         ids, lost = {v.member_id for v in voters}, {v.member_id for v in voters if _lost(view, v, also)}
         here = _here(view, [v for v in voters if v.member_id not in lost])
         known = any(set(told[v.member_id][1]) == ids for v in here if v.member_id in told)
-        if lost and known and len(here) == len(ids - lost) and broken_by(ids, lost | learners):
-            names = listed([v.name for v in here if v.member_id in learners])
-            return f"{names} has not heard of its promotion, and those who have find no quorum without it"
+        names = [v.name for v in here if v.member_id in learners]
+        if names and lost and known and len(here) == len(ids - lost) and broken_by(ids, lost | learners):
+            return f"{listed(names)} has not heard of its promotion, and those who have find no quorum without it"
     return ""
 
 
