@@ -116,17 +116,12 @@ def give_back(view: View) -> Adopt | None:
     disk, registry = view.disk, view.registry
     if disk is None or registry is None or not registry.orders or view.quorum_seen:
         return None
-    stamp, voters = disk.stamp, _last_voters(view)
+    stamp, voters = disk.stamp, view.known_sets[0]
     if not voters or not 0 < stamp.generation == view.newest or view.founded_since(view.newest):
         return None
     because = f"the registry has lost the charter of generation {stamp.generation}, and a person asks for a recovery"
     number, said = view.free_number(stamp.generation), f"{because}: give it back"
     return Adopt(number, stamp.token, stamp.cluster_id, voters, said)
-
-
-def _last_voters(view: View) -> tuple[Voter, ...]:
-    """The voters of my generation, by the rosters in the stamps, else by what etcd last applied."""
-    return next(iter(view.voter_sets), ()) or view.logged
 
 
 def freeze(view: View, because: str) -> Step | None:
