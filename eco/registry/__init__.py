@@ -71,7 +71,8 @@ RECALLED = 8
 _OWNER = "cluster.json"
 _DEED = "owner.json"
 _BEAT = "alive.json"
-_TRIED = "tried.json"
+TRIED = "tried.json"
+"""What is replaced to see whether the beat could be. Nobody reads it."""
 _MANIFEST = re.compile(r"snapshots/([0-9]{8})/[0-9a-f]{16}-.+\.json")
 BACKUP = re.compile(rf"{_MANIFEST.pattern}|snapshots/[0-9]+/.+\.db\.zst")
 """Without a charter, data that lacks its manifest is no upload that was cut short: somebody has brought it there."""
@@ -346,7 +347,7 @@ class Registry:
         """
         greeting = Greeting(incarnation, nonce, self._name, self._wall(), authority)
         created = self._store.create(self._at(key(greeting)), dump(greeting))
-        replaced = self._store.replace(self._at(_TRIED), b"{}")
+        replaced = self._store.replace(self._at(TRIED), b"{}")
         await self._ask(together((created, replaced)))  # in turn they would have half the time that a beat has
 
     async def found(  # noqa: PLR0913 — a charter has that many parts

@@ -39,7 +39,7 @@ async def test_a_machine_that_has_everything_is_fine_and_stays_as_it_was(
     assert (result.exit_code, "WRONG" in result.stdout) == (0, False), result.stdout
     for line in (
         f"ok      etcd: {etcd_binaries.version} at ",
-        "ok      store: it lists, reads, deletes, and creates only what is not there",
+        "ok      store: it lists, reads, replaces, deletes, and creates only what is not there",
         "ok      provider: 3 of 3 wanted nodes: me, n1, n2",
         "ok      peer n1: its agent answers at",
     ):
@@ -138,11 +138,25 @@ class Shut(MemoryStore):
         raise Refused(f"403 for {key!r}, {len(data)} bytes")
 
 
+class Indelible(MemoryStore):
+    """Lets nobody replace this."""
+
+    def __init__(self, guarded: str) -> None:
+        super().__init__()
+        self._guarded = guarded
+
+    async def replace(self, key: str, data: bytes) -> None:
+        if key.startswith(self._guarded):
+            raise Refused(f"403 for {key!r}")
+        await super().replace(key, data)
+
+
 @pytest.mark.parametrize(
     ("store", "says", "remedy"),
     [
         (Forgetful(), "two clusters could be founded", "another store"),
         (Shut(), "403 for", "give this node the right to create there"),
+        (Indelible("test/"), "403 for", "give this node the right to replace there"),
     ],
 )
 async def test_a_store_that_does_not_keep_its_promise_is_found_out(
@@ -155,6 +169,19 @@ async def test_a_store_that_does_not_keep_its_promise_is_found_out(
     assert finding.mark is Mark.WRONG
     assert says in finding.says
     assert remedy in finding.remedy
+
+
+async def test_a_role_that_names_the_beat_alone_is_found_out_before_an_outage(
+    tmp_path: Path, addresses: Addresses
+) -> None:
+    config, store = load(configure(tmp_path, [FakeAgent("a", addresses.fresh())])), Indelible("test/tried.json")
+    await Registry(store, "test", "a").greet("incarnation", "nonce")
+
+    (finding,) = await world.store(dataclasses.replace(config, store=store))
+
+    assert (finding.mark, finding.remedy) == (Mark.WRONG, "give this node the right to replace there")
+    assert "tried.json" in finding.says
+    assert not await store.list("test/doctor/")
 
 
 async def test_secrets_that_the_store_tells_or_told_are_named_where_there_is_a_lock(

@@ -26,8 +26,9 @@ def doctor(config: ConfigOption = DEFAULT, output: OutputOption = Output.TEXT) -
     """Examine what this node needs: configuration, etcd, disk, ports, provider, store, keys, peers.
 
     Whatever is wrong comes with its remedy. In the store it creates one small
-    object and deletes it again; nothing else is changed. It may be run beside the
-    agent, and before there is one, best as the agent's user.
+    object and deletes it again, and replaces tried.json, which nobody reads;
+    nothing else is changed. It may be run beside the agent, and before there is
+    one, best as the agent's user.
 
     [bold]Exit codes[/bold]
      0  an agent can do its work here, perhaps with some advice

@@ -17,7 +17,7 @@ from eco.cli.doctor.finding import advice, fine, wrong
 from eco.core.model import Presence
 from eco.errors import EcoError
 from eco.ports import Examined
-from eco.registry import Registry
+from eco.registry import TRIED, Registry
 from eco.status.client import get
 from eco.tls import wrapping
 from eco.tls.authority import Authority, counting
@@ -81,13 +81,24 @@ async def store(config: Config) -> tuple[Finding, ...]:
             kept = await config.store.read(key)
             doing = "delete"
             await config.store.delete(key)
+            doing = "replace"
+            await _replace(config, key, in_use=bool(held))
     except TimeoutError:
         return (wrong("store", f"no answer within {DEADLINE:g} s", "see whether this machine reaches it"),)
     except EcoError as fault:
         return (wrong("store", str(fault), f"give this node the right to {doing} there"),)
     if (first, second, kept) != (True, False, mark):
         return (wrong("store", "it lets a second create win: two clusters could be founded in it", "another store"),)
-    return (fine("store", "it lists, reads, deletes, and creates only what is not there"),)
+    return (fine("store", "it lists, reads, replaces, deletes, and creates only what is not there"),)
+
+
+async def _replace(config: Config, key: str, *, in_use: bool) -> None:
+    """Where a cluster lives, by the very object that a recovery depends on: a Role names what may be replaced."""
+    if in_use:
+        await config.store.replace(f"{config.cluster}/{TRIED}", b"{}")
+    else:
+        await config.store.replace(key, b"")
+        await config.store.delete(key)
 
 
 def _has_run(config: Config) -> bool:
