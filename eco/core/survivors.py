@@ -316,9 +316,12 @@ def _good(view: View) -> list[Snapshot]:
 
 
 def removals(view: View, generation: int) -> set[Id]:
-    """The members whose removal is in something of this generation that can be gone on from. What has given nothing
-    still tells of it."""
-    holders = {s.holder for s in data_sets(view) if (s.place, s.generation) == (MEMBER, generation)}
+    """The members whose removal is in something of this generation that can be gone on from. What has given nothing,
+    or less than its database had applied, still tells of it."""
+    committed = {name: report.committed for name, report in view.reports.items()}
+    committed[view.o.me] = view.disk.committed if view.disk is not None else 0
+    ours = (s for s in data_sets(view) if (s.place, s.generation) == (MEMBER, generation))
+    holders = {s.holder for s in ours if s.last_index >= committed[s.holder]}
     told = {view.o.me: view.dropped} | {name: report.dropped for name, report in view.reports.items()}
     saved = (s.removed for s in _good(view) if s.generation == generation and not s.unsure)
     return {member for each in (*saved, *(told[name] for name in holders)) for member in each}

@@ -9,9 +9,12 @@ from typing import TYPE_CHECKING
 
 import pytest
 
+from eco.core.model import DATABASE
+from eco.etcd import bolt
 from tests.e2e.gateway import NoAnswerError
 from tests.e2e.patience import CROWDED, eventually
-from tests.e2e.recovery import QUICK, arm, destroy, lead, make_fragile, met, power_off, revive, snapshots
+from tests.e2e.recovery import QUICK, arm, damage, destroy, lead, make_fragile, met, power_off, revive, snapshots
+from tests.etcd.stored import rot
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -94,6 +97,37 @@ def test_a_voter_that_was_just_removed_is_awaited_when_the_others_are_lost(new_f
 
     fleet.healthy(90, ["a", "b"])
     assert list(a.etcd.everything("only/")) == ["only/on/disks"]
+
+
+def test_it_is_awaited_where_a_survivor_gives_only_what_came_before_its_removal(
+    new_fleet: Callable[..., Fleet],
+) -> None:
+    """The head of its rotten database tells of the removal; its log goes on from a snapshot, as far as it is sound."""
+    fleet = new_fleet(extra=QUICK)
+    a, b, c = fleet.nodes.values()
+    fleet.start()
+    fleet.healthy(60)
+    eventually(lambda: snapshots(fleet), 40, "the first snapshot")
+    keys, database = [f"only/on/disks/{number:02}" for number in range(60)], b.data / "member" / DATABASE
+    for key in keys:
+        a.etcd.put(key, key * 100)
+    fleet.group.desired = 2
+    fleet.group.publish()
+    fleet.healthy(60, ["a", "b"])
+    eventually(lambda: list(fleet.store.rglob("*.confirmed.json")), 20, "the removal is on record")
+    eventually(lambda: bolt.read(database).removed, 10, "the database has the removal")
+
+    power_off([c, b])
+    destroy([a])
+    fleet.expect_panics("panic|fatal|goroutine")
+    rot(database, keys[30].encode())
+    damage(b)
+    revive([a, b])
+    eventually(lambda: "c, which was removed" in b.because, 60, "c is awaited", explain=fleet.picture)
+    revive([c])
+
+    fleet.healthy(90, ["a", "b"])
+    assert list(a.etcd.everything("only/")) == keys
 
 
 def removes(node: Node, member: str) -> bool:
