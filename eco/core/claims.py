@@ -212,9 +212,13 @@ def _removed(view: View, memory: Memory, policy: Policy) -> str:
     applied = {(generation, member) for member in removals(view, generation)}
     former = ((number, v) for number, v in view.former_since(generation) if (number, v.member_id) not in applied)
     names = sorted({v.name for number, v in former if _is_away(view, v, number)})
+    who = "which was removed"
+    if not names and view.registry is not None and view.registry.illegible >= max(generation, 1):
+        names = sorted({*strangers(view), *_leavers(view)} - {view.o.me})
+        who = f"which may have been a voter (a roster of generation {view.registry.illegible} cannot be read)"
     if not names:
         return ""
-    doubt = "which was removed, and whose disk may hold more than is here: start it on that disk"
+    doubt = f"{who}, and whose disk may hold more than is here: start it on that disk"
     way_out = f"--lost {names[0]}" if view.presence(names[0]) is Presence.PRESENT else "--yes"
     return f"awaiting {listed(names)}, {doubt}; or go on without: eco recover {way_out}"
 

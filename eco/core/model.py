@@ -243,6 +243,8 @@ class RegistryView(Struct, frozen=True):
     lived: int = 0
     """While it has no charter: the newest generation that a snapshot in its store is filed under."""
     former: Mapping[int, tuple[Voter, ...]] = field(default_factory=dict)
+    illegible: int = 0
+    """The newest generation whose `former` voters are not all known, as a roster cannot be read; 0 for none."""
 
 
 class Standing(Enum):

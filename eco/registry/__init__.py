@@ -177,6 +177,7 @@ class Registry:
         charters = await self._charters(keys)
         greetings = await self._passable(Greeting, filter(_GREETING.fullmatch, keys))
         decided, past = max((charter.number for charter in charters), default=0), await self._past(keys, charters)
+        former, illegible = await self._former(keys, charters, past)
         return RegistryView(
             registry_id=owner.registry_id if owner else "",
             cluster=owner.cluster if owner else "",
@@ -188,7 +189,8 @@ class Registry:
             or await self._has_foreign(charters),
             lived=0 if charters else max((int(ours[1]) for ours in map(_MANIFEST.fullmatch, keys) if ours), default=0),
             past=past,
-            former=await self._former(keys, charters, past),
+            former=former,
+            illegible=illegible,
             orders=await self._orders(keys, decided),
             authority=max(
                 (
@@ -227,7 +229,7 @@ class Registry:
         return replace(last, counter=beat.counter) if not beat.generation and charters and charters == beside else beat
 
     async def _passable(self, kind: type[R], keys: Iterable[str]) -> tuple[R, ...]:
-        """Those that can be read. From a missing one nothing follows that is not safe: somebody waits."""
+        """Those that can be read. From a missing one nothing must follow but that somebody waits."""
         read = await together(self._passing(kind, where) for where in sorted(keys))
         return tuple(record for record in read if record is not None)
 
@@ -280,17 +282,20 @@ class Registry:
 
     async def _former(
         self, keys: frozenset[str], charters: tuple[Charter, ...], past: Mapping[int, tuple[Voter, ...]]
-    ) -> dict[int, tuple[Voter, ...]]:
-        """The other voters that the last of those generations have had, the newest record of each."""
+    ) -> tuple[dict[int, tuple[Voter, ...]], int]:
+        """The other voters that the last of those generations have had, the newest record of each; and the newest
+        generation that may have had more, as a roster cannot be read."""
         recent, logs = sorted(past)[-RECALLED:], _logs(keys)
         named = {charter.number: list(charter.founders) for charter in charters if charter.number in recent}
-        rosters = (where for number in recent for where in logs.get(number, {}) if not where.endswith(_CONFIRMED))
-        for roster in await self._passable(Roster, rosters):
+        unread = {where: n for n in recent for where in logs.get(n, {}) if not where.endswith(_CONFIRMED)}
+        for roster in await self._passable(Roster, unread):
             named[roster.generation] += roster.voters
+            del unread[key(roster)]
         last = {(number, v.member_id) for number in recent for v in past[number]}
-        return {
+        former = {
             n: tuple({v.member_id: v for v in vs if (n, v.member_id) not in last}.values()) for n, vs in named.items()
         }
+        return former, max(unread.values(), default=0)
 
     async def _has_foreign(self, charters: tuple[Charter, ...]) -> bool:
         """Whether the original's backups are there: once, and anew at every look before a birth."""

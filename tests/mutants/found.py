@@ -1597,4 +1597,11 @@ FOUND = (
         "",
         "tests/core/test_unconfirmed_promotions.py::test_the_cluster_goes_on_from_its_log_where_the_leader_is_lost",
     ),
+    mutant(
+        "found: a roster that cannot be read names nobody",
+        "eco/registry/__init__.py",
+        "max(unread.values(), default=0)",
+        "0",
+        "tests/sim/test_removed_members.py::test_it_is_awaited_where_the_only_roster_that_names_it_is_rotten[Presence.LEAVING]",
+    ),
 )

@@ -330,6 +330,30 @@ def test_it_is_awaited_when_the_next_generation_is_lost_before_its_first_snapsho
     told("abc", story, loses=True)
 
 
+@pytest.mark.parametrize("presence", [Presence.PRESENT, Presence.LEAVING])
+def test_it_is_awaited_where_the_only_roster_that_names_it_is_rotten(presence: Presence) -> None:
+    async def story(stage: Stage) -> None:
+        await stage.until(lambda _: bool(stage.snapshots), WELL, "backed up")
+        stage.provider.desired = 3
+        stage.add("d").start_agent()
+        await stage.until(healthy("abd"), WELL, "grown")
+        a, b, d = stage.machines["a"], stage.machines["b"], await removed(stage, "d")
+        d.lose_power()
+        d.presence = presence
+        await stage.for_seconds(3)
+        wipe(b)
+        await stage.until(founded(2), WELL, "recovered from a", every=INSTANT)
+
+        stage.store.objects[min(k for k in stage.store.objects if "rosters/" in k and "confirmed" not in k)] = b"{"
+        wipe(a)
+        wipe(b)
+        stage.later(300, d.power_on)
+
+        await kept(stage, d.volume, 3)
+
+    told("ab", story, loses=True)
+
+
 async def lost_twice(stage: Stage, presence: Presence) -> Volume:
     """c is removed, generation 2 is lost at once, and c comes up without its volume, which is returned."""
     a, b, c = stage.machines["a"], stage.machines["b"], await removed(stage)
