@@ -1530,8 +1530,8 @@ FOUND = (
     mutant(
         "found: a store is not tried for replacing",
         "eco/registry/__init__.py",
-        'self._store.replace(self._at(_TRIED), b"{}")',
-        "self._store.read(self._at(_TRIED))",
+        'self._store.replace(self._at(TRIED), b"{}")',
+        "self._store.read(self._at(TRIED))",
         "tests/sim/test_unwritable_stores.py::test_a_sign_of_life_that_cannot_be_replaced_proves_nothing",
     ),
     mutant(
