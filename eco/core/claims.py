@@ -175,10 +175,11 @@ def _answering(view: View) -> str:
 
 def _unheard(view: View, memory: Memory, policy: Policy) -> str:
     """A listed instance that does not report may hold a learner's log: it is given some time. One that was seen to be
-    a learner is awaited as a voter is, unless the frozen logs prove that it has nothing more."""
+    a learner, or has become a voter on no record, is awaited as a voter is, unless the frozen logs prove that it has
+    nothing more."""
     silent, waited = strangers(view), leaderless(view, memory)
     unheard = {*silent, *_leavers(view)} - {view.o.me, *view.reports}
-    learners = [name for name in memory.cautions.last_learners if name in unheard]
+    learners = sorted(unheard & {*memory.cautions.last_learners, *view.unrecorded})
     if learners and _may_gain(view, memory, policy):
         order = f"--lost {learners[0]}" if learners[0] in silent else "--yes"
         way_out = f"or say that it is lost: eco recover {order}"

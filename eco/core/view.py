@@ -515,6 +515,13 @@ class View:
         """Their ids, sorted: who votes, as far as my member knows."""
         return tuple(sorted(voter.member_id for voter in self.logged))
 
+    @cached_property
+    def unrecorded(self) -> list[str]:
+        """Who votes by my data of the newest generation, and is on no record: a person has promoted it while no roster
+        could be written."""
+        newest = self.my_charter is not None and self.generation == self.newest
+        return [voter.name for voter in self.logged if voter.member_id not in self.recorded] if newest else []
+
     @property
     def known_sets(self) -> tuple[tuple[Voter, ...], ...]:
         """The voter sets that may be in force; without the records, the one in my own log."""
@@ -677,6 +684,14 @@ class View:
         process = self.o.process
         announced = any(self.my_id not in {v.member_id for v in roster.voters} for roster in self.pending)
         return announced and isinstance(process, Stopped) and process.exit is Exit.REMOVED
+
+    @property
+    def dismissed(self) -> bool:
+        """My member was removed, and no roster has announced that: the others may have gone on without it."""
+        process = self.o.process
+        ended = isinstance(process, Stopped) and process.exit is Exit.REMOVED
+        counted = all(self.my_id in {v.member_id for v in voters} for voters in self.voter_sets)
+        return counted and (ended or (self.disk is not None and self.my_id in self.disk.removed))
 
     def _aside(self, voter: Voter) -> bool:
         """Whether its own node has set this very data set aside: it takes part in nothing any more, and its log is

@@ -11,6 +11,7 @@ from eco.sim.stage import healthy
 from tests.sim.stories import (
     AVAILABLE,
     INSTANT,
+    LONG,
     WELL,
     destroy,
     followers,
@@ -79,6 +80,77 @@ def test_a_learner_that_reboots_is_awaited_where_the_logs_prove_nothing(listed: 
         assert acknowledged <= stage.clusters[stage.judge.charters[2].cluster_id].committed.writes()
 
     told("abc", story)
+
+
+@pytest.mark.parametrize("names", ["ab", "abc"])
+def test_a_learner_that_was_promoted_by_hand_while_no_roster_could_be_written_is_awaited(names: str) -> None:
+    """By the records, one log of two would prove that nothing is missing."""
+
+    async def story(stage: Stage) -> None:
+        await stage.for_seconds(20)
+        cluster, behind = serving(stage), followers(stage)[0]
+        learner = await lasting_learner(stage)
+        await stage.for_seconds(10)
+        (member,) = set(cluster.members) - set(cluster.voters())
+        cluster.promote(member)
+        await stage.for_seconds(35)
+        isolate(stage, behind.name)
+        await stage.for_seconds(12)
+        await stage.until(lambda _: holds(learner, cluster.committed), WELL, "in step", every=INSTANT)
+
+        learner.lose_power()
+        stage.later(400, learner.power_on)
+        destroy(stage, {*names} - {behind.name})
+        stage.network.heal()
+        stage.store.recover()
+
+        await stage.until(founded(2), WELL, "recovered")
+        assert stage.judge.charters[2].by == learner.name
+
+    told(names, story)
+
+
+async def dismissed(stage: Stage) -> tuple[Machine, Machine]:
+    """The leader of two, which cannot reach the store, and the other, which a person has removed meanwhile."""
+    await stage.for_seconds(20)
+    cluster, stays, (removed,) = serving(stage), leader(stage), followers(stage)
+    assert removed.volume.files is not None
+    stage.store.cut.add(stays.name)
+    stage.provider.desired = 1
+    await stage.for_seconds(15)  # else it joins again
+    cluster.remove(removed.volume.files.member)
+    await stage.for_seconds(60)
+    return stays, removed
+
+
+def test_an_order_that_names_nobody_founds_nothing_from_a_voter_that_was_removed_by_hand() -> None:
+    """By the records the other has no quorum without it, and it serves."""
+
+    async def story(stage: Stage) -> None:
+        stays, removed = await dismissed(stage)
+        isolate(stage, stays.name)
+        await stage.for_seconds(LONG)
+
+        await order(stage, 2)
+        await stage.for_seconds(WELL)
+
+        assert generations(stage) == [1]
+        assert f"{removed.name}: FROZEN: awaiting {stays.name}" in stage.scene()
+
+    told("ab", story)
+
+
+def test_the_log_of_a_voter_that_was_removed_by_hand_does_not_prove_that_nothing_is_lost() -> None:
+    async def story(stage: Stage) -> None:
+        stays, _ = await dismissed(stage)
+
+        wipe(stays)
+        stage.store.admit(stays.name)
+
+        await stage.until(founded(2), WELL, "recovered")
+        assert stage.judge.charters[2].loss is not None
+
+    told("ab", story, loses=True)
 
 
 def test_an_order_ends_the_wait_for_a_learner_that_was_being_taken_away() -> None:
