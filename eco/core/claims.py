@@ -175,11 +175,10 @@ def _answering(view: View) -> str:
 
 def _unheard(view: View, memory: Memory, policy: Policy) -> str:
     """A listed instance that does not report may hold a learner's log: it is given some time. One that was seen to be
-    a learner, or has become a voter on no record, is awaited as a voter is, unless the frozen logs prove that it has
-    nothing more."""
+    a learner is awaited as a voter is, unless the frozen logs prove that it has nothing more."""
     silent, waited = strangers(view), leaderless(view, memory)
     unheard = {*silent, *_leavers(view)} - {view.o.me, *view.reports}
-    learners = sorted(unheard & {*memory.cautions.last_learners, *view.unrecorded})
+    learners = [name for name in memory.cautions.last_learners if name in unheard]
     if learners and _may_gain(view, memory, policy):
         order = f"--lost {learners[0]}" if learners[0] in silent else "--yes"
         way_out = f"or say that it is lost: eco recover {order}"
@@ -214,14 +213,21 @@ def _removed(view: View, memory: Memory, policy: Policy) -> str:
     former = ((number, v) for number, v in view.former_since(generation) if (number, v.member_id) not in applied)
     names = sorted({v.name for number, v in former if _is_away(view, v, number)})
     who = "which was removed"
-    if not names and view.registry is not None and view.registry.illegible >= max(generation, 1):
-        names = sorted({*strangers(view), *_leavers(view)} - {view.o.me})
-        who = f"which may have been a voter (a roster of generation {view.registry.illegible} cannot be read)"
+    if not names and (gap := _gap(view, generation)):
+        names, who = sorted({*strangers(view), *_leavers(view)} - {view.o.me}), f"which may have been a voter ({gap})"
     if not names:
         return ""
     doubt = f"{who}, and whose disk may hold more than is here: start it on that disk"
     way_out = f"--lost {names[0]}" if view.presence(names[0]) is Presence.PRESENT else "--yes"
     return f"awaiting {listed(names)}, {doubt}; or go on without: eco recover {way_out}"
+
+
+def _gap(view: View, generation: int) -> str:
+    """The clause that says why the records may not name every voter since that generation; else ""."""
+    illegible = view.registry.illegible if view.registry is not None else 0
+    if illegible and illegible >= generation:
+        return f"a roster of generation {illegible} cannot be read"
+    return "the voters were changed by hand, and no roster tells of it" if view.records_lag else ""
 
 
 def _forced_beside(view: View) -> str:

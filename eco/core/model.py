@@ -854,6 +854,8 @@ class Report(Struct, frozen=True):
     """Its etcd has ended as a removed member, as a roster has announced that is not confirmed."""
     voters: tuple[Id, ...] = ()
     """Who votes, by its own etcd or data; nobody where it does not know."""
+    off_record: bool = False
+    """Its member knows of a change of voters that no roster tells of."""
 
 
 # ---------------------------------------------------------------- the whole

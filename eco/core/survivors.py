@@ -212,11 +212,10 @@ def no_source(view: View) -> str:
 
 def lossless(view: View) -> bool:
     """The frozen voters' logs hold every write that any quorum acknowledged (Raft 5.4.1: each quorum shares a voter
-    with them in every set that may be in force, and the last entry ranks them). My own member may know of a change that
-    no roster tells."""
-    if any(order.snapshot for order in view.orders) or view.dismissed:
+    with them in every set that may be in force, and the last entry ranks them)."""
+    if any(order.snapshot for order in view.orders) or view.records_lag:
         return False
-    sets = (*view.voter_sets, view.logged) if view.unrecorded else view.voter_sets
+    sets = view.voter_sets
     proven = all(sum(readable(view, v) for v in voters) + majority(len(voters)) > len(voters) for voters in sets)
     return bool(sets) and proven and not _forgotten(view)
 

@@ -515,13 +515,6 @@ class View:
         """Their ids, sorted: who votes, as far as my member knows."""
         return tuple(sorted(voter.member_id for voter in self.logged))
 
-    @cached_property
-    def unrecorded(self) -> list[str]:
-        """Who votes by my data of the newest generation, and is on no record: a person has promoted it while no roster
-        could be written."""
-        newest = self.my_charter is not None and self.generation == self.newest
-        return [voter.name for voter in self.logged if voter.member_id not in self.recorded] if newest else []
-
     @property
     def known_sets(self) -> tuple[tuple[Voter, ...], ...]:
         """The voter sets that may be in force; without the records, the one in my own log."""
@@ -685,13 +678,22 @@ class View:
         announced = any(self.my_id not in {v.member_id for v in roster.voters} for roster in self.pending)
         return announced and isinstance(process, Stopped) and process.exit is Exit.REMOVED
 
-    @property
-    def dismissed(self) -> bool:
-        """My member was removed, and no roster has announced that: the others may have gone on without it."""
+    @cached_property
+    def off_record(self) -> bool:
+        """My member knows of a change of voters that no roster tells of: a person has promoted somebody, or removed me,
+        while the leader's agent could write none. The records do not say what a quorum is then."""
+        if self.my_charter is None or self.generation != self.newest:
+            return False
         process = self.o.process
         ended = isinstance(process, Stopped) and process.exit is Exit.REMOVED
+        removed = ended or (self.disk is not None and self.my_id in self.disk.removed)
         counted = all(self.my_id in {v.member_id for v in voters} for voters in self.voter_sets)
-        return counted and (ended or (self.disk is not None and self.my_id in self.disk.removed))
+        return (removed and counted) or not self.recorded.keys() >= set(self.my_voters)
+
+    @property
+    def records_lag(self) -> bool:
+        """Whether anybody's member knows of such a change."""
+        return self.off_record or any(r.off_record and r.generation == self.newest for r in self.reports.values())
 
     def _aside(self, voter: Voter) -> bool:
         """Whether its own node has set this very data set aside: it takes part in nothing any more, and its log is

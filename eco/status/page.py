@@ -317,6 +317,7 @@ def _report(o: Observation, d: Decision, holding: Holding, *, volume: str, waiti
         dropped=view.dropped,
         forced=view.forced,
         expelled=view.expelled,
+        off_record=view.off_record,
         voters=view.my_voters,
     )
 
