@@ -1604,4 +1604,18 @@ FOUND = (
         "0",
         "tests/sim/test_removed_members.py::test_it_is_awaited_where_the_only_roster_that_names_it_is_rotten[Presence.LEAVING]",
     ),
+    mutant(
+        "found: the records are believed over a member's own removal",
+        "eco/core/view.py",
+        "(removed and counted) or not self.recorded",
+        "not self.recorded",
+        "tests/sim/test_members_off_the_record.py::test_an_order_that_names_nobody_founds_nothing_from_a_voter_that_was_removed_by_hand",
+    ),
+    mutant(
+        "found: a voter on no record is not awaited",
+        "eco/core/view.py",
+        " or not self.recorded.keys() >= set(self.my_voters)",
+        "",
+        "tests/sim/test_members_off_the_record.py::test_a_learner_that_was_promoted_by_hand_while_no_roster_could_be_written_is_awaited[abc]",
+    ),
 )

@@ -7,6 +7,8 @@ from typing import TYPE_CHECKING
 import pytest
 
 from eco.core.model import Presence
+from eco.core.policy import Policy
+from eco.orders.prospect import prospect
 from eco.sim.stage import healthy
 from tests.sim.stories import (
     AVAILABLE,
@@ -27,7 +29,7 @@ from tests.sim.stories import (
     told,
     wipe,
 )
-from tests.sim.test_restored_stores import recover
+from tests.sim.test_restored_stores import looked, recover
 
 if TYPE_CHECKING:
     from eco.sim.machine import Machine
@@ -136,6 +138,7 @@ def test_an_order_that_names_nobody_founds_nothing_from_a_voter_that_was_removed
 
         assert generations(stage) == [1]
         assert f"{removed.name}: FROZEN: awaiting {stays.name}" in stage.scene()
+        assert f"awaiting {stays.name}" in prospect(await looked(stage, removed.name), Policy()).obstacle
 
     told("ab", story)
 

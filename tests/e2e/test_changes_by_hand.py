@@ -1,0 +1,83 @@
+"""A person changes the voters with etcd's own calls, while the leader's agent cannot write that down."""
+
+from __future__ import annotations
+
+from contextlib import suppress
+from typing import TYPE_CHECKING
+
+import pytest
+
+from tests.e2e.gateway import NoAnswerError
+from tests.e2e.patience import eventually
+from tests.e2e.recovery import destroy, others, power_off, revive, snapshots, unclaimed
+from tests.e2e.test_operators_word import recover
+from tests.e2e.test_resizing import removes
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+    from tests.e2e.harness import Fleet, Node
+
+pytestmark = pytest.mark.long
+
+
+def pair(new_fleet: Callable[..., Fleet]) -> tuple[Fleet, Node, Node]:
+    """Two voters with a snapshot, the leader first."""
+    fleet = new_fleet("ab")
+    fleet.start()
+    fleet.healthy(60)
+    eventually(lambda: snapshots(fleet), 40, "the first snapshot")
+    leader = fleet.leader()
+    return fleet, leader, others(fleet, leader)[0]
+
+
+def test_a_learner_that_was_promoted_by_hand_is_awaited(new_fleet: Callable[..., Fleet]) -> None:
+    """By the records, the log of the follower would prove that nothing is missing."""
+    fleet, leader, behind = pair(new_fleet)
+    leader.ask("pause")
+    third = fleet.add("d")
+    fleet.group.desired = 3
+    fleet.group.publish()
+    third.revive()
+    third.shows("CATCHING_UP", 60)
+    eventually(lambda: promotes(leader, third), 30, "the promotion is taken")
+    eventually(
+        lambda: (page := behind.status())["off_record"] and not page["last_learners"], 90, "it counts as a voter"
+    )
+    behind.pause_etcd()
+    leader.etcd.put("only/on/two", "disks")
+
+    power_off([third])
+    destroy([leader])
+    behind.kill_etcd()
+    revive([leader])
+    eventually(lambda: "d, which may have been a voter" in behind.because, 60, "d is awaited", explain=fleet.picture)
+    revive([third])
+
+    fleet.healthy(90)
+    assert list(behind.etcd.everything("only/")) == ["only/on/two"]
+
+
+def promotes(leader: Node, learner: Node) -> bool:
+    """etcd refuses until it has caught up."""
+    with suppress(NoAnswerError):
+        leader.etcd.call("cluster/member/promote", {"ID": str(int(learner.etcd.standing().member_id, 16))}, 5)
+        return True
+    return False
+
+
+def test_an_order_that_names_nobody_founds_nothing_beside_the_voter_that_is_left(
+    new_fleet: Callable[..., Fleet],
+) -> None:
+    """By the records, that one has no quorum without the other."""
+    fleet, stays, removed = pair(new_fleet)
+    member = fleet.ids()[removed.name]
+    stays.kill_agent(stay_down=True)
+    eventually(lambda: removes(stays, member), 30, "the removal is taken")
+    eventually(lambda: removed.status()["off_record"], 30, "it has heard of its removal")
+
+    shown = recover(removed, "--yes", "--no-follow")
+
+    assert "logs that are left include every quorum's" not in " ".join(shown.stdout.split())
+    unclaimed(fleet, 15)
+    assert stays.etcd.put("still", "served")
