@@ -29,7 +29,7 @@ from tests.sim.stories import (
     told,
     wipe,
 )
-from tests.sim.test_restored_stores import looked, recover
+from tests.sim.test_restored_stores import looked, recover, restore
 
 if TYPE_CHECKING:
     from eco.sim.machine import Machine
@@ -154,6 +154,23 @@ def test_the_log_of_a_voter_that_was_removed_by_hand_does_not_prove_that_nothing
         assert stage.judge.charters[2].loss is not None
 
     told("ab", story, loses=True)
+
+
+def test_a_removed_voter_of_which_an_emptied_store_knows_nothing_is_no_change_by_hand() -> None:
+    async def story(stage: Stage) -> None:
+        await stage.for_seconds(20)
+        stage.provider.desired, stage.machines["c"].presence = 2, Presence.LEAVING
+        await stage.until(healthy("ab"), WELL, "removed")
+        await stage.for_seconds(30)
+        restore(stage, {})
+        await stage.for_seconds(60)
+
+        wipe(stage.machines["b"])
+
+        await stage.until(founded(2), WELL, "recovered")
+        assert stage.judge.charters[2].loss is None
+
+    told("abc", story)
 
 
 def test_an_order_ends_the_wait_for_a_learner_that_was_being_taken_away() -> None:
