@@ -680,16 +680,16 @@ class View:
 
     @cached_property
     def off_record(self) -> bool:
-        """My member knows of a change of voters that no roster tells of: a person has promoted somebody, or removed me,
+        """My member knows of a change of voters that no roster tells of: a person has promoted or removed somebody
         while the leader's agent could write none. The records do not say what a quorum is then. The voters that a
         removed member knows are of the past, of which a store that was emptied tells nothing."""
-        if self.my_charter is None or self.generation != self.newest:
+        if self.disk is None or self.my_charter is None or self.generation != self.newest:
             return False
         process = self.o.process
         ended = isinstance(process, Stopped) and process.exit is Exit.REMOVED
-        removed = ended or (self.disk is not None and self.my_id in self.disk.removed)
-        counted = all(self.my_id in {v.member_id for v in voters} for voters in self.voter_sets)
-        return counted if removed else not self.recorded.keys() >= set(self.my_voters)
+        removed = {*self.disk.removed, *([self.my_id] if ended else [])} - self.ousted
+        counted = removed.intersection(*({v.member_id for v in voters} for voters in self.voter_sets))
+        return bool(counted) or (self.my_id not in removed and not self.recorded.keys() >= set(self.my_voters))
 
     @property
     def records_lag(self) -> bool:

@@ -173,6 +173,53 @@ def test_a_removed_voter_of_which_an_emptied_store_knows_nothing_is_no_change_by
     told("abc", story)
 
 
+async def three_of_four(stage: Stage) -> tuple[set[str], Machine]:
+    """Two voters that serve on without the store; and one that is off, and which a person has removed. The fourth has
+    heard of that, and of nothing since."""
+    await stage.for_seconds(20)
+    cluster, (second, behind, removed) = serving(stage), followers(stage)
+    assert removed.volume.files is not None
+    two = {leader(stage).name, second.name}
+    stage.store.cut |= two
+    removed.lose_power()
+    stage.provider.desired = 3
+    await stage.for_seconds(15)
+    cluster.remove(removed.volume.files.member)
+    await stage.for_seconds(5)
+    stage.network.parts = {behind.name: 1, removed.name: 1}
+    await stage.for_seconds(15)
+    return two, removed
+
+
+def test_an_order_that_names_nobody_founds_nothing_with_a_voter_that_has_not_heard_of_its_removal() -> None:
+    """By the records the two have no quorum, and they serve."""
+
+    async def story(stage: Stage) -> None:
+        _, removed = await three_of_four(stage)
+        await stage.for_seconds(LONG)
+
+        await order(stage, 2)
+        stage.later(30, removed.power_on)
+        await stage.for_seconds(WELL)
+
+        assert generations(stage) == [1]
+
+    told("abcd", story)
+
+
+def test_the_log_of_a_voter_that_has_not_heard_of_its_removal_does_not_prove_that_nothing_is_lost() -> None:
+    async def story(stage: Stage) -> None:
+        two, removed = await three_of_four(stage)
+
+        destroy(stage, two)
+        stage.later(30, removed.power_on)
+
+        await stage.until(founded(2), WELL, "recovered")
+        assert stage.judge.charters[2].loss is not None
+
+    told("abcd", story, loses=True)
+
+
 def test_an_order_ends_the_wait_for_a_learner_that_was_being_taken_away() -> None:
     async def story(stage: Stage) -> None:
         learner = await lasting_learner(stage)
