@@ -148,6 +148,9 @@ class Archive:
         newer = {key for key, fault in self._broken.items() if isinstance(fault, Newer)}
         unknown = sorted(manifests - self._known.keys() - newer)
         await together(self._read(key, limit) for key in unknown)
+        if manifests and (last := max(manifests)) not in self._known.keys() | self._broken.keys():
+            # The newest never expires: the store was not mounted for a moment.
+            self._broken[last] = Refused(f"the manifest {last} is listed, and was not there")
         refused = [fault for fault in self._broken.values() if isinstance(fault, Refused)]
         if refused and len(refused) == len(manifests):
             raise Refused(str(refused[0]))

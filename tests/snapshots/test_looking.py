@@ -174,6 +174,24 @@ async def test_a_manifest_that_cannot_be_read_is_no_absence() -> None:
         await Archive(store, "prod").look()
 
 
+class Blinking(MemoryStore):
+    """A share that is away for a moment: what was just listed is not there."""
+
+    away = ""
+
+    async def read(self, key: str) -> bytes | None:
+        return None if key == self.away else await super().read(key)
+
+
+async def test_the_newest_manifest_that_is_listed_and_not_there_is_no_absence() -> None:
+    vault = Vault(store := Blinking())
+    old, new = put(store, snapshot(1)), put(store, snapshot(2))
+    store.away = f"prod/{naming.manifest_key(new.key)}"
+    assert (await vault.archive.look()).hidden
+    store.away = ""
+    assert await vault.archive.look() == ArchiveView((old, new), lived=1)
+
+
 class Guarded(MemoryStore):
     """It gives some objects to nobody."""
 
