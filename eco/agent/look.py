@@ -207,7 +207,8 @@ class Looker:
         self, disk: Sight[Disk], registry: Sight[RegistryView], peers: dict[str, Sight[Report]], deadline: float
     ) -> Sight[ArchiveView]:
         """The snapshots: asked when they may be all that is left. A hasty look does not wait for them, and no second
-        one waits for the same question."""
+        one waits for the same question. An answer of nothing, beside records that came with manifests, is of a moment
+        in which the store was not mounted."""
         lived = isinstance(registry, Known) and registry.value.charters != ()
         empty = isinstance(disk, Known) and disk.value.data is Data.ABSENT
         if not lived and not empty:
@@ -219,7 +220,8 @@ class Looker:
             last = self._listing = _Listing(writers, asyncio.create_task(self._list()), meanwhile)
             patience = deadline if deadline > HASTE else 0.0
         await asyncio.wait((last.question,), timeout=patience)
-        return last.answer(writers)
+        answer, stocked = last.answer(writers), isinstance(registry, Known) and registry.value.manifests
+        return UNLISTED if stocked and answer == Known(ArchiveView()) else answer
 
     def _writers(self, registry: Sight[RegistryView], peers: dict[str, Sight[Report]]) -> object:
         """How those are who could add a snapshot. Who has stopped saving, has lent, is back empty, or is said to be

@@ -245,6 +245,8 @@ class RegistryView(Struct, frozen=True):
     former: Mapping[int, tuple[Voter, ...]] = field(default_factory=dict)
     illegible: int = 0
     """The newest generation whose `former` voters are not all known, as a roster cannot be read; 0 for none."""
+    manifests: bool = False
+    """Whether the manifest of a snapshot was listed with these records."""
 
 
 class Standing(Enum):

@@ -191,6 +191,7 @@ class Registry:
             past=past,
             former=former,
             illegible=illegible,
+            manifests=any(map(_MANIFEST.fullmatch, keys)),
             orders=await self._orders(keys, decided),
             authority=max(
                 (

@@ -451,6 +451,18 @@ async def test_a_listing_ends_when_a_peer_is_back_that_may_have_left_a_last_snap
     assert (await a.look()).archive == Known(ArchiveView((SNAPSHOT,)))
 
 
+async def test_a_listing_of_a_store_that_looked_empty_does_not_stand_once_it_is_back(site: Site) -> None:
+    (a,) = site.add("a")
+    assert (await a.look()).archive == Known(ArchiveView())
+
+    site.store.objects[f"{a.world.cluster}/snapshots/00000001/{1:016x}-20300101t000000z-a.json"] = b"{}"
+    site.snapshots.append(SNAPSHOT)
+    assert unknown((await a.look()).archive) == "the store's snapshots are being looked at"
+
+    site.now.sleep(RECENT + 1)
+    assert (await a.look()).archive == Known(ArchiveView((SNAPSHOT,)))
+
+
 async def test_an_archive_that_cannot_be_read_is_unknown_in_its_own_words(site: Site) -> None:
     (a,) = site.add("a")
     a.archive.fault = Refused("access denied")
