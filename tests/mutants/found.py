@@ -1607,14 +1607,14 @@ FOUND = (
     mutant(
         "found: the records are believed over a member's own removal",
         "eco/core/view.py",
-        "(removed and counted) or not self.recorded",
-        "not self.recorded",
+        "bool(counted) or (",
+        "(",
         "tests/sim/test_members_off_the_record.py::test_an_order_that_names_nobody_founds_nothing_from_a_voter_that_was_removed_by_hand",
     ),
     mutant(
         "found: a voter on no record is not awaited",
         "eco/core/view.py",
-        " or not self.recorded.keys() >= set(self.my_voters)",
+        " or (self.my_id not in removed and not self.recorded.keys() >= set(self.my_voters))",
         "",
         "tests/sim/test_members_off_the_record.py::test_a_learner_that_was_promoted_by_hand_while_no_roster_could_be_written_is_awaited[abc]",
     ),
