@@ -15,8 +15,9 @@ name is ours is then asked of the inode.
 **A file system may hang** as long as its server does. So every call runs in one of a few threads (`eco.lanes`) and
 has a deadline; while all of them hang, calls are `Unavailable`.
 
-**A directory that was there and is gone** is a mount that went away, or somebody's mistake. None is made
-in its place: that would be an empty store of this node alone. Calls are `Unavailable` until it is back.
+**A directory that was there and is gone** is a mount that went away, or somebody's mistake; so is one that is reached
+through fewer file systems than before: the share was mounted on it. It is not used, and none is made: that would be an
+empty store of this node alone. Calls are `Unavailable` until it is back, the one under way, too.
 
 What one node wrote, another may see only after the attribute cache of its mount has aged (`actimeo`).
 That delays eco and cannot mislead it: what must be exclusive is decided by a create.
@@ -83,7 +84,7 @@ class FileStore:
         self._root = root
         self._deadline = deadline
         self._lanes = Lanes("file-store", LANES)
-        self._was_there = False
+        self._depth = 0
 
     @classmethod
     def parse(cls, settings: Mapping[str, object], base: Path) -> tuple[FileStore | None, tuple[Problem, ...]]:
@@ -163,15 +164,31 @@ class FileStore:
 
     def _in_root(self, work: Callable[[], T]) -> T:
         """Do the work unless the directory has vanished; in the thread."""
-        there = self._root.is_dir()
-        if self._was_there and not there:
-            raise Unavailable(f"the directory {self._root} has vanished: mount it again, or bring it back")
+        self._check_depth()
         done = work()
-        self._was_there = self._was_there or there
+        self._check_depth()
         return done
+
+    def _check_depth(self) -> None:
+        known = self._depth  # first: another thread may see a mount that comes after my look
+        depth = _depth(self._root)
+        if depth < known:
+            raise Unavailable(f"the directory {self._root} has vanished: mount it again, or bring it back")
+        self._depth = max(self._depth, depth)
 
 
 # ---------------------------------------------------------------- in the thread
+
+
+def _depth(root: Path) -> int:
+    """How many file systems lie on the way into the directory; 0 where it is not there.
+
+    Each directory is entered: an automounter does nothing for who only looks at its name.
+    """
+    try:
+        return len({os.stat(f"{each}/.").st_dev for each in (root, *root.resolve().parents)})  # noqa: PTH116 — keeps the dot
+    except FileNotFoundError:
+        return 0
 
 
 def _create(root: Path, key: str, data: bytes) -> bool:

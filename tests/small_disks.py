@@ -24,6 +24,17 @@ def small_disk(directory: Path, size: str) -> Iterator[None]:
         subprocess.run(["umount", "-l", str(directory)], check=True)
 
 
+@contextmanager
+def mounted(share: Path, at: Path) -> Iterator[None]:
+    """The share's files in the place of whatever that directory holds."""
+    at.mkdir(parents=True, exist_ok=True)
+    subprocess.run(["mount", "--bind", str(share), str(at)], check=True)
+    try:
+        yield
+    finally:
+        subprocess.run(["umount", "-l", str(at)], check=True)
+
+
 def _may_mount() -> bool:
     """Root in a container may not, as a rule; the same right makes a namespace of mounts."""
     try:

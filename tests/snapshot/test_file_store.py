@@ -1,6 +1,7 @@
 from __future__ import annotations
 
 import asyncio
+import contextlib
 import errno
 import os
 import signal
@@ -18,6 +19,7 @@ from hypothesis import strategies as st
 from eco.errors import Corrupt, Refused, Unavailable
 from eco.testing import Place, SharedStoreConformance
 from snapshot.file import ABANDONED, LANES, PART, FileStore, _doubt, _in_words, _link
+from tests.small_disks import mounted, needs_mount, small_disk
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Callable
@@ -287,6 +289,48 @@ async def test_a_directory_that_vanishes_is_awaited_and_none_is_made_in_its_plac
     await asyncio.to_thread(away.rename, root)
     assert await store.read("test/one") == b"1"
     assert await store.create("test/two", b"2")
+
+
+@needs_mount
+async def test_the_directory_that_an_unmounted_share_leaves_is_no_empty_store(root: Path) -> None:
+    store, share = FileStore(root), root.with_name("share")
+    with small_disk(share, "1m"):
+        with mounted(share, root):
+            await store.create("test/one", b"1")
+
+        calls = (store.create("test/two", b"2"), store.list(""), store.read("test/one"), store.originals())
+        for call in calls:
+            with pytest.raises(Unavailable, match="has vanished: mount it again"):
+                await call
+        assert files(root) == []
+
+        with mounted(share, root):
+            assert await store.list("") == ("test/one",)
+
+
+@needs_mount
+async def test_a_share_that_is_mounted_late_is_the_store(root: Path) -> None:
+    store = FileStore(root)
+    await store.create("test/mine", b"1")
+
+    with small_disk(root, "1m"):
+        assert await store.list("") == ()
+
+
+@needs_mount
+async def test_what_is_answered_while_the_share_goes_away_does_not_count(root: Path) -> None:
+    """A pipe holds the call where the test wants it."""
+    store = FileStore(root)
+    with contextlib.ExitStack() as share:
+        share.enter_context(small_disk(root, "1m"))
+        os.mkfifo(root / "pipe")
+        reading = asyncio.create_task(store.read("pipe"))
+
+        with await asyncio.to_thread((root / "pipe").open, "wb"):
+            share.close()
+
+    with pytest.raises(Unavailable, match="has vanished"):
+        await reading
 
 
 async def test_a_file_where_a_directory_belongs_is_told(root: Path) -> None:
