@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from eco.core.decision import CHARTER
 from eco.core.model import Data, Holding, News, Presence, Standing, Stopped
 
 if TYPE_CHECKING:
@@ -22,7 +23,7 @@ BEYOND_REPAIR = 900.0
 def news(view: View, memory: Memory) -> News:
     """What is to be told after this look."""
     name, since = memory.aloof or ("", view.o.now)
-    return News(_standing(view), _recorded(view), broken=name if view.o.now - since >= BEYOND_REPAIR else "")
+    return News(_standing(view, memory), _recorded(view), broken=name if view.o.now - since >= BEYOND_REPAIR else "")
 
 
 def aloof(view: View) -> str:
@@ -43,9 +44,9 @@ def aloof(view: View) -> str:
     return "" if excused else others[0].name
 
 
-def _standing(view: View) -> Standing:
+def _standing(view: View, memory: Memory) -> Standing:
     leaves = view.presence(view.o.me) is Presence.LEAVING and isinstance(view.o.process, Stopped)
-    if leaves and (view.removed or _outlived(view) or _never_held(view)):
+    if leaves and (view.removed or _outlived(view) or (_never_held(view) and not _forgotten(view, memory))):
         return Standing.LEFT
     return Standing.VOTER if view.serving else Standing.UNDER_WAY
 
@@ -64,6 +65,12 @@ def _never_held(view: View) -> bool:
     if disk is None or disk.data is not Data.ABSENT or (disk.aside and not view.quorum_seen) or votes:
         return False
     return view.holding is Holding.EMPTY or (disk.stamp.join is not None and not disk.stamp.started)
+
+
+def _forgotten(view: View, memory: Memory) -> bool:
+    """The store has had a charter and shows none: who votes, and on which volume, is not known then."""
+    seen = (memory.cautions.stored, *(report.stored for report in view.reports.values()))
+    return view.charter is None and not view.quorum_seen and any(said.startswith(CHARTER) for said in seen)
 
 
 def _recorded(view: View) -> tuple[Voter, ...]:

@@ -1618,4 +1618,25 @@ FOUND = (
         "",
         "tests/sim/test_members_off_the_record.py::test_a_learner_that_was_promoted_by_hand_while_no_roster_could_be_written_is_awaited[abc]",
     ),
+    mutant(
+        "found: a store that looks empty lets a late voter's instance end",
+        "eco/core/news.py",
+        "(_never_held(view) and not _forgotten(view, memory))",
+        "_never_held(view)",
+        "tests/sim/test_surplus_nodes.py::test_a_voter_that_lacks_its_volume_holds_its_instance_while_the_store_looks_empty",
+    ),
+    mutant(
+        "found: an empty listing stands beside records with manifests",
+        "eco/agent/look.py",
+        "UNLISTED if stocked and answer",
+        "UNLISTED if False and answer",
+        "tests/agent/test_agent_look.py::test_a_listing_of_a_store_that_looked_empty_does_not_stand_once_it_is_back",
+    ),
+    mutant(
+        "found: a newest manifest that is not there is passed over",
+        "eco/snapshots/archive.py",
+        "if manifests and (last := max(manifests))",
+        "if False and (last := max(manifests))",
+        "tests/snapshots/test_looking.py::test_the_newest_manifest_that_is_listed_and_not_there_is_no_absence",
+    ),
 )

@@ -280,3 +280,25 @@ def test_what_was_set_aside_holds_no_instance_while_a_cluster_serves() -> None:
         await stage.until(lambda _: survivor.released, WELL, "released")
 
     told("abc", story)
+
+
+def test_a_voter_that_lacks_its_volume_holds_its_instance_while_the_store_looks_empty() -> None:
+    async def story(stage: Stage) -> None:
+        late, others = leader(stage), followers(stage)
+        for machine in others:
+            machine.lose_power()
+        volume = mount_late(late)
+        scale_in(stage, late)
+        await stage.until(lambda _: "is taking this node away" in stage.scene(), WELL, "leaving")
+
+        records, stage.store.objects = stage.store.objects, {}
+        await stage.for_seconds(LONG)
+        assert not late.released
+
+        stage.store.objects = records
+        late.remount(volume)
+        for machine in others:
+            machine.power_on()
+        await stage.until(lambda _: late.released, WELL, "released")
+
+    told("abc", story)
