@@ -185,8 +185,9 @@ def _depth(root: Path) -> int:
 
     Each directory is entered: an automounter does nothing for who only looks at its name.
     """
+    real = Path(os.path.realpath(root))  # resolve() raises no OSError for a loop of links before Python 3.13
     try:
-        return len({os.stat(f"{each}/.").st_dev for each in (root, *root.resolve().parents)})  # noqa: PTH116 — keeps the dot
+        return len({os.stat(f"{each}/.").st_dev for each in (root, *real.parents)})  # noqa: PTH116 — keeps the dot
     except FileNotFoundError:
         return 0
 

@@ -333,6 +333,12 @@ async def test_what_is_answered_while_the_share_goes_away_does_not_count(root: P
         await reading
 
 
+async def test_a_link_that_leads_to_itself_is_told(root: Path) -> None:
+    await asyncio.to_thread(root.symlink_to, root)
+    with pytest.raises(Unavailable, match="symbolic links"):
+        await FileStore(root).list("")
+
+
 async def test_a_file_where_a_directory_belongs_is_told(root: Path) -> None:
     touch(root)
     store = FileStore(root)
