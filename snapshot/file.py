@@ -18,6 +18,7 @@ has a deadline; while all of them hang, calls are `Unavailable`.
 **A directory that was there and is gone** is a mount that went away, or somebody's mistake; so is one that is reached
 through fewer file systems than before: the share was mounted on it. It is not used, and none is made: that would be an
 empty store of this node alone. Calls are `Unavailable` until it is back, the one under way, too.
+An agent that starts before its share has no such memory, and goes by `/etc/fstab`.
 
 What one node wrote, another may see only after the attribute cache of its mount has aged (`actimeo`).
 That delays eco and cannot mislead it: what must be exclusive is decided by a create.
@@ -30,6 +31,7 @@ import errno
 import os
 import secrets
 from functools import partial
+from itertools import takewhile
 from pathlib import Path
 from typing import TYPE_CHECKING, ClassVar, TypeVar
 
@@ -62,6 +64,8 @@ CHUNK = 1 << 20
 ABANDONED = 24 * 3600.0
 """Seconds after its last byte that a temporary file is taken for that of a dead process."""
 
+FSTAB = Path("/etc/fstab")
+
 _TEMPORARY = ".tmp"
 _CANNOT_LINK = {errno.EPERM, errno.ENOTSUP, errno.EOPNOTSUPP, errno.ENOSYS, errno.EMLINK}
 _CURES: Mapping[int, tuple[type[EcoError], str]] = {
@@ -79,11 +83,12 @@ class FileStore:
 
     summary: ClassVar[str] = "files below one directory that every node mounts"
 
-    def __init__(self, root: Path, *, deadline: float = DEADLINE) -> None:
+    def __init__(self, root: Path, *, deadline: float = DEADLINE, fstab: Path = FSTAB) -> None:
         """`root` is made (0700) by the first create; each call takes at most `deadline` seconds."""
         self._root = root
         self._deadline = deadline
         self._lanes = Lanes("file-store", LANES)
+        self._fstab = fstab
         self._depth = 0
 
     @classmethod
@@ -164,17 +169,19 @@ class FileStore:
 
     def _in_root(self, work: Callable[[], T]) -> T:
         """Do the work unless the directory has vanished; in the thread."""
-        self._check_depth()
+        before = self._checked_depth(self._depth)
         done = work()
-        self._check_depth()
+        if self._checked_depth(before) == before:  # a single count may meet a share twice that is being mounted anew
+            self._depth = max(self._depth, before)
         return done
 
-    def _check_depth(self) -> None:
-        known = self._depth  # first: another thread may see a mount that comes after my look
+    def _checked_depth(self, known: int) -> int:
         depth = _depth(self._root)
         if depth < known:
             raise Unavailable(f"the directory {self._root} has vanished: mount it again, or bring it back")
-        self._depth = max(self._depth, depth)
+        if not known and (point := _unmounted(self._root, self._fstab)):
+            raise Unavailable(f"{self._fstab} has a share on {point}, which is not mounted: mount it")
+        return depth
 
 
 # ---------------------------------------------------------------- in the thread
@@ -190,6 +197,25 @@ def _depth(root: Path) -> int:
         return len({os.stat(f"{each}/.").st_dev for each in (root, *real.parents)})  # noqa: PTH116 — keeps the dot
     except FileNotFoundError:
         return 0
+
+
+def _unmounted(root: Path, fstab: Path) -> Path | None:
+    """Where the share belongs that the directory should lie on, while it is not there.
+
+    A share is `host:/path` (fstab(5)). Local disks are left out: images name some that no machine has.
+    """
+    try:
+        lines = os.fsdecode(fstab.read_bytes()).splitlines()
+    except OSError:
+        return None
+    entries = (line.split() for line in lines if not line.lstrip().startswith("#"))
+    shares = {Path(words[1].replace("\\040", " ")) for words in entries if words[1:] and ":/" in words[0]}
+    real = Path(os.path.realpath(root))
+    return next((each for each in takewhile(_is_bare, (real, *real.parents)) if each in shares), None)
+
+
+def _is_bare(directory: Path) -> bool:
+    return not os.path.ismount(directory)
 
 
 def _create(root: Path, key: str, data: bytes) -> bool:

@@ -339,6 +339,34 @@ async def test_a_link_that_leads_to_itself_is_told(root: Path) -> None:
         await FileStore(root).list("")
 
 
+@needs_mount
+@pytest.mark.parametrize("below", ["", "eco"])
+async def test_a_share_that_the_machine_is_to_mount_is_awaited_from_the_start(tmp_path: Path, below: str) -> None:
+    point, table = tmp_path / "a share", tmp_path / "fstab"
+    point.mkdir()
+    table.write_text(f"# shares\n\nfiler:/export {tmp_path}/a\\040share nfs4 _netdev,nofail 0 0\n")
+    store = FileStore(point / below, fstab=table)
+
+    for call in (store.list(""), store.create("test/one", b"1")):
+        with pytest.raises(Unavailable, match=f"{table} has a share on {point}, which is not mounted"):
+            await call
+    assert files(point) == []
+
+    with small_disk(point, "1m"):
+        assert await store.create("test/one", b"1")
+
+
+@pytest.mark.parametrize(
+    "line",
+    ["#filer:/export {root} nfs4", "/dev/sdb1 {root} ext4", "filer:/export {root}s nfs4", "filer:/x", "\0 \xff"],
+)
+async def test_other_lines_of_the_table_of_mounts_hold_nothing_back(root: Path, line: str) -> None:
+    table = root.with_name("fstab")
+    table.write_text(line.format(root=root), encoding="latin-1")
+
+    assert await FileStore(root, fstab=table).create("test/one", b"1")
+
+
 async def test_a_file_where_a_directory_belongs_is_told(root: Path) -> None:
     touch(root)
     store = FileStore(root)
