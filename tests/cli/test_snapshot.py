@@ -271,6 +271,19 @@ async def test_any_etcd_starts_on_what_was_restored(  # noqa: PLR0913, PLR0917 -
     assert sorted(path.name for path in config.parent.iterdir()) == ["eco.yaml", "n5.log", "restored", "store"]
 
 
+async def test_a_terminal_is_shown_how_far_a_restore_has_come(
+    eco: Eco, config: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    restore = ("snapshot", "restore", "--newest", "--config", config, "--to")
+    piped = await eco(*restore, config.parent / "piped")
+    monkeypatch.setenv("TTY_COMPATIBLE", "1")
+    shown = await eco(*restore, config.parent / "shown")
+
+    assert (piped.exit_code, shown.exit_code) == (0, 0)
+    assert "100%" in shown.stderr
+    assert "%" not in piped.stderr + shown.stdout
+
+
 async def test_the_originals_backup_can_be_restored_from(
     eco: Eco, config: Path, etcd_binaries: Binaries, addresses: Addresses
 ) -> None:
@@ -380,6 +393,8 @@ async def test_of_a_corrupt_snapshot_nothing_is_left_behind(eco: Eco, config: Pa
         ("--at", "yesterday", "--to", "x"),
         ("--newest", "--to", "x", "--peer-url", "nonsense"),
         ("--newest", "--to", "x", "--peer-url", "http://localhost:x"),
+        ("--newest", "--to", "x", "--name", ""),
+        ("--newest", "--to", "x", "--name", "a=b,c"),
     ],
 )
 async def test_a_command_line_that_does_not_say_what_and_where_to_is_wrong(

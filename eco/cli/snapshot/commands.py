@@ -149,6 +149,8 @@ def restore(  # noqa: PLR0913 -- each is an option
         raise typer.BadParameter("say where to: --to DIR, or --raw FILE")
     if not restoring.is_url(peer_url):
         raise typer.BadParameter(f"{peer_url} is no peer URL; write one such as {restoring.PEER_URL}")
+    if not member or not member.isprintable() or {",", "="} & {*member}:
+        raise typer.BadParameter("write a name, without a comma or an equals sign", param_hint="--name")
     wanted = _Wanted(name, revision, _instant(at) if at else None)
     identity = restoring.Identity(member, peer_url, token or f"restored-{secrets.token_hex(8)}")
     target = restoring.Target(path.absolute(), identity if to else None)
