@@ -136,9 +136,12 @@ class Actor(Struct, frozen=True):
             case AddSelf():
                 return await self._add_self(step, o)
             case Promote():
+                await self._check_voters(o)
                 await world.api.promote(urls_of_voters(o), step.member_id)
                 return f"{step.name} is a voter"
             case RemoveMember():
+                if not step.is_learner:
+                    await self._check_voters(o)
                 await _by_any(world.api.remove, urls_of_voters(o), step.member_id)
                 return f"{step.name} ({step.member_id}) is removed"
             case UpdatePeerUrl():
@@ -154,7 +157,7 @@ class Actor(Struct, frozen=True):
                 # the voters of before, whose record ends here. To list alarms is an entry, and changes nothing. Once
                 # it is answered, most of the new voters also hold all that those of before have acknowledged.
                 await world.api.alarms(urls_of_leader(o))
-                await self._check_voters(step.roster, o)
+                await self._check_voters(o)
                 await world.registry.confirm(step.roster)
                 return f"roster {step.roster.seq} is confirmed"
             case Adopt():
@@ -266,7 +269,7 @@ class Actor(Struct, frozen=True):
             )
         member = disk.member_id or disk.stamp.member_id
         cluster_id = disk.cluster_id or disk.stamp.cluster_id
-        return replace(base, member_id=member, cluster_id=cluster_id, unsynced=view.unsynced)
+        return replace(base, member_id=member, cluster_id=cluster_id, unsynced=view.unsynced, dismissed=view.dismissed)
 
     # ------------------------------------------------------------ joining
 
@@ -336,13 +339,15 @@ class Actor(Struct, frozen=True):
             raise Refused(f"{winner.by} has written roster {step.seq} before me")
         return f"roster {step.seq} is written"
 
-    async def _check_voters(self, roster: Roster, o: Observation) -> None:
-        """The change of a roster that this one supersedes may have timed out, and lain in the log at the look. Behind a
-        later entry it is made, or never will be. Raises `Refused`."""
-        if len(view_of(o).pending) > 1:
+    async def _check_voters(self, o: Observation) -> None:
+        """The change of a roster that the last one supersedes may have timed out, and lain in the log at the look.
+        Behind a later entry it is made, or never will be. Raises `Refused`."""
+        view = view_of(o)
+        if len(view.pending) > 1:
+            await self.world.api.alarms(urls_of_leader(o))
             members = await self.world.api.members(urls_of_leader(o), linearizable=True)
-            if {m.id for m in members if not m.is_learner} != {v.member_id for v in roster.voters}:
-                raise Refused(f"an earlier change was made after all: the voters are not those of roster {roster.seq}")
+            if {m.id for m in members if not m.is_learner} != {m.id for m in view.voters}:
+                raise Refused("an earlier change was made after all: the voters are not those that I have seen")
 
     async def _adopt(self, step: Adopt, o: Observation) -> str:
         disk, registry = seen.disk(o), seen.known(o.registry, "registry")

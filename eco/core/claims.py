@@ -93,7 +93,7 @@ def _open(view: View, memory: Memory, policy: Policy, voters: tuple[Voter, ...])
     if silent and view.orders and complete(view, memory):
         return ""
     waited = missed(view, memory)
-    if silent and not policy.recovery_waits and len(still) < majority(len(voters)):
+    if silent and not (policy.recovery_waits or view.records_lag) and len(still) < majority(len(voters)):
         if waited >= policy.recovery_patience:
             return ""
         return f"awaiting {listed([v.name for v in still])} for {policy.recovery_patience - waited:.0f} s more"

@@ -445,7 +445,8 @@ def _missed(view: View, memory: Memory, policy: Policy) -> str:
     reason = unusable(view, policy)
     since = memory.leaderless_since
     lasts = since is not None and view.o.now - since >= policy.unhealthy_member_ttl
-    nobody = "nobody else is missing" if reason else _nobody(lasts=lasts)
+    new = any(view.o.now - seen < policy.unhealthy_member_ttl for _, seen in memory.generations[-1:])
+    nobody = "nobody else is missing" if reason else _nobody(lasts=lasts and not new)
     whom = f"awaiting {listed(sorted(awaited))}" if awaited else nobody
     if awaited and lasts:
         whom = f"{whom}; to go on without, ask eco recover"

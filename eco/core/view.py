@@ -678,6 +678,13 @@ class View:
         announced = any(self.my_id not in {v.member_id for v in roster.voters} for roster in self.pending)
         return announced and isinstance(process, Stopped) and process.exit is Exit.REMOVED
 
+    @property
+    def dismissed(self) -> bool:
+        """My etcd has ended as a removed member, just now or before my agent was started anew, and has not served."""
+        process = self.o.process
+        before = self.disk is not None and self.disk.stamp.dismissed and not self.serving
+        return before or (isinstance(process, Stopped) and process.exit is Exit.REMOVED)
+
     @cached_property
     def off_record(self) -> bool:
         """My member knows of a change of voters that no roster tells of: a person has promoted or removed somebody
@@ -685,9 +692,7 @@ class View:
         removed member knows are of the past, of which a store that was emptied tells nothing."""
         if self.disk is None or self.my_charter is None or self.generation != self.newest:
             return False
-        process = self.o.process
-        ended = isinstance(process, Stopped) and process.exit is Exit.REMOVED
-        removed = {*self.disk.removed, *([self.my_id] if ended else [])} - self.ousted
+        removed = {*self.disk.removed, *([self.my_id] if self.dismissed else [])} - self.ousted
         counted = removed.intersection(*({v.member_id for v in voters} for voters in self.voter_sets))
         return bool(counted) or (self.my_id not in removed and not self.recorded.keys() >= set(self.my_voters))
 

@@ -1551,7 +1551,7 @@ FOUND = (
     mutant(
         "found: a roster is confirmed that a late change has overtaken",
         "eco/agent/act.py",
-        "if len(view_of(o).pending) > 1:",
+        "if len(view.pending) > 1:",
         "if False:",
         "tests/sim/test_late_changes.py::test_no_roster_is_confirmed_that_a_late_promotion_has_overtaken",
     ),
@@ -1638,5 +1638,26 @@ FOUND = (
         "if manifests and (last := max(manifests))",
         "if False and (last := max(manifests))",
         "tests/snapshots/test_looking.py::test_the_newest_manifest_that_is_listed_and_not_there_is_no_absence",
+    ),
+    mutant(
+        "found: a removal is forgotten with the agent",
+        "eco/agent/chores.py",
+        ", dismissed=view.dismissed)",
+        ")",
+        "tests/sim/test_members_off_the_record.py::test_a_voter_knows_of_its_removal_by_hand_after_its_agent_has_started_anew",
+    ),
+    mutant(
+        "found: a voter is removed beside a late promotion",
+        "eco/agent/act.py",
+        "if not step.is_learner:\n                    await self._check_voters(o)",
+        "if False:\n                    await self._check_voters(o)",
+        "tests/sim/test_late_changes.py::test_no_voter_is_removed_beside_a_late_promotion_that_its_roster_does_not_name",
+    ),
+    mutant(
+        "found: a founder that starts after a long outage calls a person",
+        "eco/core/situation.py",
+        "lasts=lasts and not new",
+        "lasts=lasts",
+        "tests/sim/test_long_outages.py::test_a_founder_whose_etcd_is_starting_calls_no_person",
     ),
 )

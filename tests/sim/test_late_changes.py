@@ -4,6 +4,9 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+import pytest
+
+from eco.core.model import Presence
 from eco.sim.stage import healthy
 from tests.sim.stories import INSTANT, WELL, destroy, followers, founded, isolate, leader, serving, told
 
@@ -72,3 +75,31 @@ def test_no_roster_is_confirmed_that_a_late_promotion_has_overtaken() -> None:
         await stage.until(founded(2), WELL, "recovered")
 
     told("abc", story)
+
+
+@pytest.mark.parametrize("throw", range(3))
+def test_no_voter_is_removed_beside_a_late_promotion_that_its_roster_does_not_name(throw: int) -> None:
+    """The rosters would be abc, abcd and ab, and the voters abd."""
+
+    async def story(stage: Stage) -> None:
+        cluster, first, (_, leaves) = serving(stage), leader(stage), followers(stage)
+        lagging = [files for each in followers(stage) if (files := each.volume.files)]
+        await announced(stage)
+        cluster.defers = True
+        for files in lagging:
+            files.starved = True
+        await stage.until(lambda _: cluster.changing(), WELL, "proposed", every=INSTANT)
+        stage.provider.desired, leaves.presence = 2, Presence.LEAVING
+        isolate(stage, "d")
+        await stage.until(lambda _: len(stage.judge.rosters[1]) > 1, WELL, "superseded", every=INSTANT)
+        await stage.until(journaled(first, "RemoveMember", "begins"), WELL, "removing", every=0.0002)
+
+        stage.network.heal()
+        for files in lagging:
+            files.starved = False
+        while cluster.changing():
+            cluster.turn(stage.loop.time())
+
+        await stage.until(lambda _: leaves.released, WELL, "removed, under a roster that the judge has found")
+
+    told("abc", story, throw=throw)

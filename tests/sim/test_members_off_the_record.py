@@ -125,7 +125,8 @@ async def dismissed(stage: Stage) -> tuple[Machine, Machine]:
     return stays, removed
 
 
-def test_an_order_that_names_nobody_founds_nothing_from_a_voter_that_was_removed_by_hand() -> None:
+@pytest.mark.parametrize("policy", [Policy(), AVAILABLE], ids=["safest", "available"])
+def test_an_order_that_names_nobody_founds_nothing_from_a_voter_that_was_removed_by_hand(policy: Policy) -> None:
     """By the records the other has no quorum without it, and it serves."""
 
     async def story(stage: Stage) -> None:
@@ -138,9 +139,51 @@ def test_an_order_that_names_nobody_founds_nothing_from_a_voter_that_was_removed
 
         assert generations(stage) == [1]
         assert f"{removed.name}: FROZEN: awaiting {stays.name}" in stage.scene()
-        assert f"awaiting {stays.name}" in prospect(await looked(stage, removed.name), Policy()).obstacle
+        assert f"awaiting {stays.name}" in prospect(await looked(stage, removed.name), policy).obstacle
 
-    told("ab", story)
+    told("ab", story, policy=policy)
+
+
+def test_no_patience_gives_up_the_one_voter_that_removals_by_hand_have_left() -> None:
+    """By the records it is one of four, and it serves."""
+
+    async def story(stage: Stage) -> None:
+        await stage.for_seconds(20)
+        cluster, stays, removed = serving(stage), leader(stage), followers(stage)
+        stage.store.cut.add(stays.name)
+        stage.provider.desired = 1
+        await stage.for_seconds(15)
+        for machine in reversed(removed):
+            assert machine.volume.files is not None
+            cluster.remove(machine.volume.files.member)
+            await stage.for_seconds(10)
+
+        isolate(stage, stays.name)
+        destroy(stage, [machine.name for machine in removed[1:]])
+        await stage.for_seconds(WELL)
+
+        assert generations(stage) == [1]
+
+    told("abcd", story, policy=AVAILABLE)
+
+
+@pytest.mark.parametrize("throw", range(6))
+def test_a_voter_knows_of_its_removal_by_hand_after_its_agent_has_started_anew(throw: int) -> None:
+    """Its etcd may have ended before its database had it."""
+
+    async def story(stage: Stage) -> None:
+        stays, removed = await dismissed(stage)
+        isolate(stage, stays.name)
+        await stage.for_seconds(20)
+        removed.kill_agent()
+        await stage.for_seconds(LONG)
+
+        await order(stage, 2)
+        await stage.for_seconds(WELL)
+
+        assert generations(stage) == [1]
+
+    told("ab", story, throw=throw)
 
 
 def test_the_log_of_a_voter_that_was_removed_by_hand_does_not_prove_that_nothing_is_lost() -> None:
