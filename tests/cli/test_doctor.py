@@ -17,6 +17,7 @@ from eco.errors import Refused
 from eco.registry import Registry
 from eco.testing import MemoryStore
 from eco.tls import issuing
+from snapshot.file import FileStore
 from tests.cli.conftest import FakeAgent, configure
 
 if TYPE_CHECKING:
@@ -169,6 +170,16 @@ async def test_a_store_that_does_not_keep_its_promise_is_found_out(
     assert finding.mark is Mark.WRONG
     assert says in finding.says
     assert remedy in finding.remedy
+
+
+async def test_a_share_that_is_not_mounted_is_no_matter_of_rights(tmp_path: Path, addresses: Addresses) -> None:
+    config, table = load(configure(tmp_path, [FakeAgent("a", addresses.fresh())])), tmp_path / "fstab"
+    table.write_text(f"filer:/export {tmp_path}/share nfs4\n")
+
+    (finding,) = await world.store(dataclasses.replace(config, store=FileStore(tmp_path / "share", fstab=table)))
+
+    assert "is not mounted" in finding.says
+    assert (finding.mark, finding.remedy) == (Mark.WRONG, "see that its share is mounted and well")
 
 
 async def test_a_role_that_names_the_beat_alone_is_found_out_before_an_outage(

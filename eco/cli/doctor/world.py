@@ -15,8 +15,8 @@ from msgspec.structs import replace
 from eco.cli.calling import as_the_node
 from eco.cli.doctor.finding import advice, fine, wrong
 from eco.core.model import Presence
-from eco.errors import EcoError
-from eco.ports import Examined
+from eco.errors import EcoError, Unavailable
+from eco.ports import Examined, Mounted
 from eco.registry import TRIED, Registry
 from eco.status.client import get
 from eco.tls import wrapping
@@ -86,7 +86,9 @@ async def store(config: Config) -> tuple[Finding, ...]:
     except TimeoutError:
         return (wrong("store", f"no answer within {DEADLINE:g} s", "see whether this machine reaches it"),)
     except EcoError as fault:
-        return (wrong("store", str(fault), f"give this node the right to {doing} there"),)
+        away = isinstance(fault, Unavailable) and isinstance(config.store, Mounted)
+        remedy = "see that its share is mounted and well" if away else f"give this node the right to {doing} there"
+        return (wrong("store", str(fault), remedy),)
     if (first, second, kept) != (True, False, mark):
         return (wrong("store", "it lets a second create win: two clusters could be founded in it", "another store"),)
     return (fine("store", "it lists, reads, replaces, deletes, and creates only what is not there"),)
