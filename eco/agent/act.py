@@ -269,7 +269,8 @@ class Actor(Struct, frozen=True):
             )
         member = disk.member_id or disk.stamp.member_id
         cluster_id = disk.cluster_id or disk.stamp.cluster_id
-        return replace(base, member_id=member, cluster_id=cluster_id, unsynced=view.unsynced, dismissed=view.dismissed)
+        ended = replace(base, unsynced=view.unsynced, ended_as_removed=view.ended_as_removed)
+        return replace(ended, member_id=member, cluster_id=cluster_id)
 
     # ------------------------------------------------------------ joining
 

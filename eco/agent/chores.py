@@ -337,7 +337,7 @@ class Records:
             return
         then = view.disk.stamp
         if view.disk.data is Data.PRESENT:
-            then = replace(then, unsynced=view.unsynced, dismissed=view.dismissed)
+            then = replace(then, unsynced=view.unsynced, ended_as_removed=view.ended_as_removed)
         if isinstance(o.process, Running) and view.my_volume:
             then = replace(then, volume=view.my_volume)
         if view.serving and view.disk.data is Data.PRESENT:

@@ -459,8 +459,8 @@ class Stamp(Struct, frozen=True):
     founded, and of a founder whose etcd ended before it had a log.
     `unsynced` is what etcd said when the disk failed to keep what it wrote: it may read well and be gone after a power
     cut. `etcd` is the earliest version among the members when this data set served last: etcd keeps its data in the
-    form of that one. `voters` is how many there were then; 0 where that is not known. `dismissed`: etcd has ended as a
-    removed member since, which it may do before its database tells of that.
+    form of that one. `voters` is how many there were then; 0 where that is not known. `ended_as_removed` is what etcd
+    has done since: it may do so before its database tells of the removal.
     """
 
     name: str
@@ -482,7 +482,7 @@ class Stamp(Struct, frozen=True):
     unsynced: str = ""
     etcd: str = ""
     voters: int = 0
-    dismissed: bool = False
+    ended_as_removed: bool = False
     version: int = 1
 
     @property

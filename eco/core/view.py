@@ -679,10 +679,10 @@ class View:
         return announced and isinstance(process, Stopped) and process.exit is Exit.REMOVED
 
     @property
-    def dismissed(self) -> bool:
+    def ended_as_removed(self) -> bool:
         """My etcd has ended as a removed member, just now or before my agent was started anew, and has not served."""
         process = self.o.process
-        before = self.disk is not None and self.disk.stamp.dismissed and not self.serving
+        before = self.disk is not None and self.disk.stamp.ended_as_removed and not self.serving
         return before or (isinstance(process, Stopped) and process.exit is Exit.REMOVED)
 
     @cached_property
@@ -692,7 +692,7 @@ class View:
         removed member knows are of the past, of which a store that was emptied tells nothing."""
         if self.disk is None or self.my_charter is None or self.generation != self.newest:
             return False
-        removed = {*self.disk.removed, *([self.my_id] if self.dismissed else [])} - self.ousted
+        removed = {*self.disk.removed, *([self.my_id] if self.ended_as_removed else [])} - self.ousted
         counted = removed.intersection(*({v.member_id for v in voters} for voters in self.voter_sets))
         return bool(counted) or (self.my_id not in removed and not self.recorded.keys() >= set(self.my_voters))
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 from contextlib import suppress
 from typing import TYPE_CHECKING
 
@@ -75,6 +76,10 @@ def test_an_order_that_names_nobody_founds_nothing_beside_the_voter_that_is_left
     stays.kill_agent(stay_down=True)
     eventually(lambda: removes(stays, member), 30, "the removal is taken")
     eventually(lambda: removed.status()["off_record"], 30, "it has heard of its removal")
+    stamp = removed.data / "eco" / "stamp.json"
+    eventually(lambda: json.loads(stamp.read_bytes())["ended_as_removed"], 30, "its stamp says so")
+    removed.kill_agent()
+    eventually(lambda: removed.status().get("off_record"), 30, "its next agent knows")
 
     shown = recover(removed, "--yes", "--no-follow")
 

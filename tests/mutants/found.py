@@ -1642,7 +1642,7 @@ FOUND = (
     mutant(
         "found: a removal is forgotten with the agent",
         "eco/agent/chores.py",
-        ", dismissed=view.dismissed)",
+        ", ended_as_removed=view.ended_as_removed)",
         ")",
         "tests/sim/test_members_off_the_record.py::test_a_voter_knows_of_its_removal_by_hand_after_its_agent_has_started_anew",
     ),

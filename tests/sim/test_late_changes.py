@@ -13,6 +13,7 @@ from tests.sim.stories import INSTANT, WELL, destroy, followers, founded, isolat
 if TYPE_CHECKING:
     from collections.abc import Callable
 
+    from eco.sim.etcd import Files
     from eco.sim.machine import Machine
     from eco.sim.stage import Stage
 
@@ -31,6 +32,18 @@ async def announced(stage: Stage) -> None:
     stage.provider.desired = 4
     stage.add("d").start_agent()
     await stage.until(lambda _: 1 in stage.judge.rosters, WELL, "announced", every=INSTANT)
+
+
+async def proposed(stage: Stage) -> list[Files]:
+    """The promotion of d lies in the leader's log, and these files of the followers take nothing."""
+    cluster = serving(stage)
+    lagging = [files for each in followers(stage) if (files := each.volume.files)]
+    await announced(stage)
+    cluster.defers = True
+    for files in lagging:
+        files.starved = True
+    await stage.until(lambda _: cluster.changing(), WELL, "proposed", every=INSTANT)
+    return lagging
 
 
 def test_a_voter_is_written_down_that_was_promoted_after_its_roster_was_superseded() -> None:
@@ -56,12 +69,7 @@ def test_no_roster_is_confirmed_that_a_late_promotion_has_overtaken() -> None:
 
     async def story(stage: Stage) -> None:
         cluster, first = serving(stage), leader(stage)
-        lagging = [files for each in followers(stage) if (files := each.volume.files)]
-        await announced(stage)
-        cluster.defers = True
-        for files in lagging:
-            files.starved = True
-        await stage.until(lambda _: cluster.changing(), WELL, "proposed", every=INSTANT)
+        lagging = await proposed(stage)
         isolate(stage, "d")
         await stage.until(journaled(first, "ConfirmRoster", "begins"), WELL, "given up", every=INSTANT)
         for files in lagging:
@@ -83,12 +91,7 @@ def test_no_voter_is_removed_beside_a_late_promotion_that_its_roster_does_not_na
 
     async def story(stage: Stage) -> None:
         cluster, first, (_, leaves) = serving(stage), leader(stage), followers(stage)
-        lagging = [files for each in followers(stage) if (files := each.volume.files)]
-        await announced(stage)
-        cluster.defers = True
-        for files in lagging:
-            files.starved = True
-        await stage.until(lambda _: cluster.changing(), WELL, "proposed", every=INSTANT)
+        lagging = await proposed(stage)
         stage.provider.desired, leaves.presence = 2, Presence.LEAVING
         isolate(stage, "d")
         await stage.until(lambda _: len(stage.judge.rosters[1]) > 1, WELL, "superseded", every=INSTANT)
