@@ -99,8 +99,10 @@ def _open(view: View, memory: Memory, policy: Policy, voters: tuple[Voter, ...])
         return f"awaiting {listed([v.name for v in still])} for {policy.recovery_patience - waited:.0f} s more"
     here = {view.o.me, *view.reports}
     bare = [v.name for v in still if v.name in here and view.evidence(v) is Evidence.UNKNOWN]  # without its disk
-    lost = bare or [v.name for v in still if v.name not in here and view.orders]
-    ask = "; to go on without, ask eco recover" if silent and waited >= policy.unhealthy_member_ttl else ""
+    overdue = silent and waited >= policy.unhealthy_member_ttl
+    spared = overdue and complete(view, memory)
+    lost = bare or [v.name for v in still if v.name not in here and (view.orders or overdue) and not spared]
+    ask = "; or go on without: eco recover --yes" if spared else ""
     way_out = f"; or say that it is lost: eco recover --lost {lost[0]}" if lost else ask
     return f"awaiting {listed([_awaited(view, v) for v in still])}{way_out}"
 

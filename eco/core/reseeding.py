@@ -342,8 +342,8 @@ def loss(view: View, side: Side, restored: Restored, source: DataSet | Snapshot)
     if seconds is not None:
         says += f": up to {seconds:.0f} s of them, or more if it served on without the store"
     if isinstance(source, Snapshot) and not until and is_last_word(view, source):
-        says += "; none is lost if the last node to stop has logged this as its final snapshot and none has served"
-        says += " since, but after a crash expect some to be"
+        says += "; after a crash, expect a loss; there is none only if all nodes were stopped in order, the last has"
+        says += " logged this as its final snapshot, and none has served since"
     if unsure := _unsure(view, restored, source):
         says += f"; so may up to {unsure} of the writes before it, if another leader had replaced the end of this log"
     if is_forced(view, source):

@@ -11,14 +11,14 @@ from typing import TYPE_CHECKING
 from eco.core import reseeding as recovery
 from eco.core import setback
 from eco.core.apart import BARE
-from eco.core.claims import UNLISTED, copied, leaderless, other_data
+from eco.core.claims import UNLISTED, copied, electing, leaderless, other_data
 from eco.core.decision import CHARTER, Memory
 from eco.core.forgetting import outvoted
 from eco.core.model import Data, Exit, Holding, Medium, Presence, Running, Stopped, Verdict
 from eco.core.seeding import listed, may_have_served, obstacle_to_birth
 from eco.core.setback import unborn
 from eco.core.sight import Unknown
-from eco.core.survivors import archive_of, astray, nothing_left, strangers
+from eco.core.survivors import archive_of, astray, breach, nothing_left, strangers
 from eco.core.view import FORCED
 
 if TYPE_CHECKING:
@@ -413,7 +413,13 @@ def _outlived(view: View, voter: Voter) -> str:
 
 def waiting_for_quorum(view: View, memory: Memory, policy: Policy) -> str:
     """No quorum, and it may come back."""
-    return _served_by_others(view) or _missed(view, memory, policy)
+    return _served_by_others(view) or _about_to_recover(view, memory, policy) or _missed(view, memory, policy)
+
+
+def _about_to_recover(view: View, memory: Memory, policy: Policy) -> str:
+    """Who is lost is not awaited, in the seconds that a leader is given all the same."""
+    why = breach(view) if view.registry is not None and electing(view, memory, policy) else ""
+    return f"no quorum serves; {why}, unless a leader turns up in the next seconds" if why else ""
 
 
 def _unlisted(view: View) -> list[str]:

@@ -90,7 +90,9 @@ async def test_without_flags_it_shows_and_orders_nothing(eco: Eco, config: Path,
     assert result.exit_code == 0
     assert "cluster test · generation 1 · no quorum is seen to serve" in result.stdout
     assert "n1    WAITING_FOR_QUORUM" in result.stdout
+    assert "What follows leaves out n2 and n3, of whose data nothing is known." in result.stdout
     assert "In the way: awaiting n2" in result.stdout
+    assert "ask eco recover" not in " ".join(result.stdout.split())
     assert "--lost n2" in result.stdout
     assert (await registry.look()).orders == ()
     assert "may not be the right one" not in result.stderr

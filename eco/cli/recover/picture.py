@@ -12,6 +12,7 @@ from eco.cli.table import SILENT
 from eco.cli.text import printable
 from eco.core.quorum import majority
 from eco.core.seeding import listed
+from eco.core.view import Evidence
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -58,6 +59,9 @@ def conclusions(seen: Prospect) -> Iterator[str]:
         return
     if seen.generation:
         yield _sentence(seen.breach or "quorum may come back by itself: no voter set is proven broken")
+    unknown = {v.name for voters in seen.voter_sets for v in voters if v.evidence == Evidence.UNKNOWN.value}
+    if seen.source and seen.obstacle and unknown:
+        yield f"What follows leaves out {listed(sorted(unknown))}, of whose data nothing is known."
     if seen.source:
         yield f"Generation {seen.number} would begin from {seen.source}."
     if seen.loss:
