@@ -694,7 +694,9 @@ class View:
             return False
         removed = {*self.disk.removed, *([self.my_id] if self.ended_as_removed else [])} - self.ousted
         counted = removed.intersection(*({v.member_id for v in voters} for voters in self.voter_sets))
-        return bool(counted) or (self.my_id not in removed and not self.recorded.keys() >= set(self.my_voters))
+        sets = (self.my_charter.founders, *self.voter_sets, *(r.voters for r in self.rosters if r.confirmed))
+        told = {v.member_id for voters in sets for v in voters}  # not of a promotion that was given up
+        return bool(counted) or (self.my_id not in removed and not told >= set(self.my_voters))
 
     @property
     def records_lag(self) -> bool:

@@ -8,7 +8,7 @@ import pytest
 
 from eco.core.model import Presence
 from eco.sim.stage import healthy
-from tests.sim.stories import INSTANT, WELL, destroy, followers, founded, isolate, leader, serving, told
+from tests.sim.stories import INSTANT, WELL, destroy, followers, founded, holds, isolate, leader, serving, told
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -62,6 +62,35 @@ def test_a_voter_is_written_down_that_was_promoted_after_its_roster_was_supersed
         await stage.until(healthy("abcd"), WELL, "on record")
 
     told("abc", story)
+
+
+def test_a_voter_is_awaited_that_was_promoted_after_its_roster_was_superseded_and_before_the_next() -> None:
+    """By the records it is a voter of the past, and one log of two would prove that nothing is missing."""
+
+    async def story(stage: Stage) -> None:
+        await announced(stage)
+        cluster, first, (behind,), late = serving(stage), leader(stage), followers(stage), stage.machines["d"]
+        (learner,) = set(cluster.members) - set(cluster.voters())
+        isolate(stage, "d")
+        await stage.until(journaled(first, "ConfirmRoster", "done"), WELL, "given up", every=INSTANT)
+        stage.store.down = "503"
+        stage.network.heal()
+        cluster.promote(learner)
+        await stage.for_seconds(35)
+        isolate(stage, behind.name)
+        await stage.for_seconds(12)
+        await stage.until(lambda _: holds(late, cluster.committed), WELL, "in step", every=INSTANT)
+
+        late.lose_power()
+        stage.later(400, late.power_on)
+        destroy(stage, [first.name])
+        stage.network.heal()
+        stage.store.recover()
+
+        await stage.until(founded(2), WELL, "recovered")
+        assert stage.judge.charters[2].by == "d"
+
+    told("ab", story)
 
 
 def test_no_roster_is_confirmed_that_a_late_promotion_has_overtaken() -> None:
