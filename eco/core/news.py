@@ -70,7 +70,8 @@ def _never_held(view: View) -> bool:
 def _forgotten(view: View, memory: Memory) -> bool:
     """The store has had a charter and shows none: who votes, and on which volume, is not known then."""
     seen = (memory.cautions.stored, *(report.stored for report in view.reports.values()))
-    return view.charter is None and not view.quorum_seen and any(said.startswith(CHARTER) for said in seen)
+    had = any(said.startswith(CHARTER) for said in seen) or any(r.generation for r in view.reports.values())
+    return view.charter is None and not view.quorum_seen and had
 
 
 def _recorded(view: View) -> tuple[Voter, ...]:

@@ -302,3 +302,25 @@ def test_a_voter_that_lacks_its_volume_holds_its_instance_while_the_store_looks_
         await stage.until(lambda _: late.released, WELL, "released")
 
     told("abc", story)
+
+
+def test_a_voter_that_begins_without_volume_and_records_holds_its_instance_beside_a_peer_with_data() -> None:
+    """Who holds data does not say what it has seen in the store: its generation tells."""
+
+    async def story(stage: Stage) -> None:
+        await stage.for_seconds(20)
+        late, (off, _) = leader(stage), followers(stage)
+        off.lose_power()
+        records, stage.store.objects = stage.store.objects, {}
+        volume = mount_late(late)
+        scale_in(stage, late)
+
+        await stage.for_seconds(LONG)
+        assert not late.released
+
+        stage.store.objects = records
+        late.remount(volume)
+        off.power_on()
+        await stage.until(lambda _: late.released, WELL, "released")
+
+    told("abc", story)
