@@ -29,6 +29,7 @@ from eco.core.survivors import (
     removals,
     strangers,
     told_registry,
+    unmounted,
     unusable,
     watch_for_originals,
 )
@@ -216,7 +217,8 @@ def _removed(view: View, memory: Memory, policy: Policy) -> str:
     names = sorted({v.name for number, v in former if _is_away(view, v, number)})
     who = "which was removed"
     if not names and (gap := _gap(view, generation)):
-        names, who = sorted({*strangers(view), *_leavers(view)} - {view.o.me}), f"which may have been a voter ({gap})"
+        names = sorted({*strangers(view), *_leavers(view)} - {view.o.me} | unmounted(view))
+        who = f"which may have been a voter ({gap})"
     if not names:
         return ""
     doubt = f"{who}, and whose disk may hold more than is here: start it on that disk"

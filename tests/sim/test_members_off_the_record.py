@@ -24,6 +24,7 @@ from tests.sim.stories import (
     isolate,
     lasting_learner,
     leader,
+    mount_late,
     order,
     serving,
     told,
@@ -84,32 +85,71 @@ def test_a_learner_that_reboots_is_awaited_where_the_logs_prove_nothing(listed: 
     told("abc", story)
 
 
+async def promoted_by_hand(stage: Stage) -> Machine:
+    """d, a voter of which no roster tells. One founder is left, which has heard of that, and lacks what d holds."""
+    await stage.for_seconds(20)
+    cluster, behind = serving(stage), followers(stage)[0]
+    learner = await lasting_learner(stage)
+    await stage.for_seconds(10)
+    (member,) = set(cluster.members) - set(cluster.voters())
+    cluster.promote(member)
+    await stage.for_seconds(35)
+    isolate(stage, behind.name)
+    await stage.for_seconds(12)
+    await stage.until(lambda _: holds(learner, cluster.committed), WELL, "in step", every=INSTANT)
+
+    learner.lose_power()
+    destroy(stage, set(stage.machines) - {behind.name, learner.name})
+    stage.network.heal()
+    stage.store.recover()
+    return learner
+
+
 @pytest.mark.parametrize("names", ["ab", "abc"])
 def test_a_learner_that_was_promoted_by_hand_while_no_roster_could_be_written_is_awaited(names: str) -> None:
     """By the records, one log of two would prove that nothing is missing."""
 
     async def story(stage: Stage) -> None:
-        await stage.for_seconds(20)
-        cluster, behind = serving(stage), followers(stage)[0]
-        learner = await lasting_learner(stage)
-        await stage.for_seconds(10)
-        (member,) = set(cluster.members) - set(cluster.voters())
-        cluster.promote(member)
-        await stage.for_seconds(35)
-        isolate(stage, behind.name)
-        await stage.for_seconds(12)
-        await stage.until(lambda _: holds(learner, cluster.committed), WELL, "in step", every=INSTANT)
+        learner = await promoted_by_hand(stage)
 
-        learner.lose_power()
         stage.later(400, learner.power_on)
-        destroy(stage, {*names} - {behind.name})
-        stage.network.heal()
-        stage.store.recover()
 
         await stage.until(founded(2), WELL, "recovered")
         assert stage.judge.charters[2].by == learner.name
 
     told(names, story)
+
+
+@pytest.mark.parametrize("returns", [True, False])
+def test_a_voter_on_no_record_whose_volume_is_late_is_awaited_until_given_up(*, returns: bool) -> None:
+    async def story(stage: Stage) -> None:
+        late = await promoted_by_hand(stage)
+        right = mount_late(late)
+        await stage.for_seconds(LONG)
+        assert generations(stage) == [1]
+        assert "eco recover --lost d" in stage.scene()
+
+        if returns:
+            late.remount(right)
+        else:
+            await recover(stage, "d", "d")
+
+        await stage.until(founded(2), WELL, "recovered")
+        assert (stage.judge.charters[2].by == "d") is returns
+
+    told("abc", story, loses=not returns)
+
+
+def test_an_empty_newcomer_is_not_awaited_once_the_voter_on_no_record_is_here() -> None:
+    async def story(stage: Stage) -> None:
+        learner = await promoted_by_hand(stage)
+
+        stage.add("n").start_agent()
+        learner.power_on()
+
+        await stage.until(founded(2), WELL, "recovered")
+
+    told("abc", story)
 
 
 async def dismissed(stage: Stage) -> tuple[Machine, Machine]:
