@@ -694,14 +694,28 @@ class View:
             return False
         removed = {*self.disk.removed, *([self.my_id] if self.ended_as_removed else [])} - self.ousted
         counted = removed.intersection(*({v.member_id for v in voters} for voters in self.voter_sets))
-        sets = (self.my_charter.founders, *self.voter_sets, *(r.voters for r in self.rosters if r.confirmed))
-        told = {v.member_id for voters in sets for v in voters}  # not of a promotion that was given up
-        return bool(counted) or (self.my_id not in removed and not told >= set(self.my_voters))
+        return bool(counted) or (self.my_id not in removed and not self._on_record >= set(self.my_voters))
+
+    @cached_property
+    def _on_record(self) -> frozenset[Id]:
+        """Who has voted by the records, or may: not one whose promotion was given up."""
+        founders = self.charter.founders if self.charter else ()
+        sets = (founders, *self.voter_sets, *(r.voters for r in self.rosters if r.confirmed))
+        return frozenset(v.member_id for voters in sets for v in voters)
+
+    @cached_property
+    def unrecorded(self) -> frozenset[Id]:
+        """The voters that a member knows of, and no roster does. A peer that cannot ask the store names them, too."""
+        voting = {v.member_id for voters in self.voter_sets for v in voters}
+        ours = (r for r in self.reports.values() if r.generation == self.newest)
+        told = [member for r in ours if r.off_record or r.member_id in voting for member in r.voters]
+        return frozenset([*told, *(self.my_voters if self.off_record else ())]) - self._on_record
 
     @property
     def records_lag(self) -> bool:
         """Whether anybody's member knows of such a change."""
-        return self.off_record or any(r.off_record and r.generation == self.newest for r in self.reports.values())
+        said = any(r.off_record and r.generation == self.newest for r in self.reports.values())
+        return self.off_record or said or bool(self.unrecorded)
 
     def _aside(self, voter: Voter) -> bool:
         """Whether its own node has set this very data set aside: it takes part in nothing any more, and its log is

@@ -1614,7 +1614,7 @@ FOUND = (
     mutant(
         "found: a voter on no record is not awaited",
         "eco/core/view.py",
-        " or (self.my_id not in removed and not told >= set(self.my_voters))",
+        " or (self.my_id not in removed and not self._on_record >= set(self.my_voters))",
         "",
         "tests/sim/test_members_off_the_record.py::test_a_learner_that_was_promoted_by_hand_while_no_roster_could_be_written_is_awaited[abc]",
     ),

@@ -140,6 +140,39 @@ def test_a_voter_on_no_record_whose_volume_is_late_is_awaited_until_given_up(*, 
     told("abc", story, loses=not returns)
 
 
+def test_who_has_heard_of_a_promotion_by_hand_does_not_take_that_back_when_it_loses_the_store() -> None:
+    """A snapshot reaches further than its log, so that it is another's turn."""
+
+    async def story(stage: Stage) -> None:
+        await stage.for_seconds(20)
+        cluster, first, (behind,) = serving(stage), leader(stage), followers(stage)
+        stage.store.cut.add(first.name)
+        stage.provider.desired, late = 3, stage.add("d")
+        late.start_agent()
+        await stage.until(lambda _: late.process is not None, WELL, "joined")
+        await stage.for_seconds(10)
+        (member,) = set(cluster.members) - set(cluster.voters())
+        cluster.promote(member)
+        await stage.for_seconds(35)
+        isolate(stage, behind.name)
+        await stage.for_seconds(100)
+        await stage.until(lambda _: holds(late, cluster.committed), WELL, "in step", every=INSTANT)
+        right = mount_late(late)
+        wipe(first)
+        stage.store.admit(first.name)
+        stage.network.heal()
+        await stage.until(frozen(behind), WELL, "frozen")
+
+        stage.store.cut.add(behind.name)
+        await stage.for_seconds(LONG)
+        late.remount(right)
+
+        await stage.until(founded(2), WELL, "recovered")
+        assert stage.judge.charters[2].by == "d"
+
+    told("ab", story, snapshots_every=30)
+
+
 def test_an_empty_newcomer_is_not_awaited_once_the_voter_on_no_record_is_here() -> None:
     async def story(stage: Stage) -> None:
         learner = await promoted_by_hand(stage)
