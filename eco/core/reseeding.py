@@ -60,7 +60,7 @@ from eco.core.view import LOST, Evidence, View
 
 if TYPE_CHECKING:
     from eco.core.decision import Memory
-    from eco.core.model import Charter, Report
+    from eco.core.model import ArchiveView, Charter, Report
     from eco.core.policy import Policy
 
 UNHEARD = 60.0
@@ -349,9 +349,16 @@ def loss(view: View, side: Side, restored: Restored, source: DataSet | Snapshot)
     if is_forced(view, source):
         says += "; so may earlier ones, which the others took before this data was forced, or since"
     says += f"; {restored.dropped}" if restored.dropped else ""
-    passed = sorted(key for key in archive.condemned if key > reference(source)) if archive else []
-    says += f"; newer snapshots that cannot be restored from: {', '.join(passed)}" if passed else ""
+    passed = _passed_over(view, archive, source) if archive else []
+    says += f"; passed over, as they cannot be restored from: {', '.join(passed)}" if passed else ""
     return Loss(restored.index, restored.revision, says, until=until, seconds=seconds, unsure=unsure)
+
+
+def _passed_over(view: View, archive: ArchiveView, source: DataSet | Snapshot) -> list[str]:
+    """The snapshots of no use that would have come before this one. The listing may be older than my attempts with
+    them, and the names of the original operator's tell no order."""
+    tried = view.o.work.hopeless.keys() & {*archive.condemned, *(s.key for s in archive.snapshots)}
+    return sorted(tried | {key for key in archive.condemned if key > reference(source)})
 
 
 def _unsure(view: View, restored: Restored, source: DataSet | Snapshot) -> int:

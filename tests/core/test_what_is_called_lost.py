@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 from msgspec.structs import replace
 
-from eco.core.model import ArchiveView, Beat, Origin, Snapshot
+from eco.core.model import ArchiveView, Beat, Origin, Snapshot, Work
 from eco.core.reseeding import loss
 from eco.core.sight import Known
 from eco.core.view import View
@@ -46,7 +46,21 @@ def test_where_no_later_write_is_known_of_the_condition_is_told() -> None:
 )
 def test_with_any_sign_of_more_it_is_not(facts: dict[str, Any]) -> None:
     assert said(**facts).startswith("writes after revision 40 (raft index 50) may be lost")
-    assert "none is" not in said(**facts)
+    assert "stopped in order" not in said(**facts)
+
+
+def test_a_corrupt_snapshot_is_named_before_the_store_is_listed_again() -> None:
+    archive = ArchiveView((LAST, replace(LAST, key="s6", consistent_index=60)))
+    work = Work(2, hopeless={"s6": "it is corrupt", "some/place": "it is empty"})
+
+    assert said(archive=archive, work=work).endswith("passed over, as they cannot be restored from: s6")
+
+
+def test_so_is_one_of_the_original_operators_whose_name_tells_no_order() -> None:
+    older, newer = Snapshot("z_0000000000000028_etcd.backup", 40, stored_size=1), "a_0000000000000029_etcd.backup"
+    archive = ArchiveView((older,), condemned={newer: "it is corrupt"})
+
+    assert said(older, archive, work=Work(2, hopeless={newer: "it is corrupt"})).endswith(newer)
 
 
 def test_no_seconds_are_told_of_a_snapshot_that_may_have_been_lent_to_the_next_generation() -> None:
