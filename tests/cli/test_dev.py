@@ -198,6 +198,14 @@ def test_etcdctl_is_told_where_the_nodes_are(dev: DevCluster) -> None:
     assert dev.get("a") == "b"
 
 
+def test_etcdctl_asks_only_the_node_that_is_named(dev: DevCluster, tmp_path: Path) -> None:
+    one = calling.etcdctl_options(Home(dev.root))["endpoints"].split(",")[0]
+
+    dev.run("etcdctl", "--endpoints", one, "snapshot", "save", str(tmp_path / "db"))
+
+    assert (tmp_path / "db").exists()
+
+
 def test_a_killed_node_comes_back_with_its_data(dev: DevCluster) -> None:
     dev.put("kept", "yes")
     before = dev.healthy()

@@ -225,11 +225,12 @@ def _become(command: str, context: typer.Context) -> None:
 
 @dev.command(**PASSED_ON)
 def etcdctl(context: typer.Context) -> None:
-    """Run etcdctl against all nodes: [bold]eco dev etcdctl put a b[/bold]."""
+    """Run etcdctl against all nodes, or its --endpoints: [bold]eco dev etcdctl put a b[/bold]."""
     home = _home(context, None)
     try:
         binary = ensure_etcd().etcdctl
-        options = [f"--{name}={value}" for name, value in etcdctl_options(home).items()]
+        given = {argument.partition("=")[0] for argument in context.args}  # etcdctl adds endpoints up
+        options = [f"--{name}={value}" for name, value in etcdctl_options(home).items() if f"--{name}" not in given]
     except EcoError as fault:
         fail(str(fault))
     if binary is None:
