@@ -183,9 +183,11 @@ class Actor(Struct, frozen=True):
             evidence=step.because,
             owner=group.identity,
             nonce=stamp.nonce,
+            loss=step.loss,
         )
-        won = charter.nonce == stamp.nonce
-        return f"generation {step.number} is founded" if won else f"{charter.by} has founded generation {step.number}"
+        if charter.nonce != stamp.nonce:
+            return f"{charter.by} has founded generation {step.number}"
+        return f"generation {step.number} is founded{f'; lost: {step.loss.says}' if step.loss else ''}"
 
     def _founder(self, voter: Voter, instance: Instance, token: str) -> Voter:
         url = self.world.peer_url(instance)

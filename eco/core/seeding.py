@@ -11,7 +11,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from eco.core.model import Holding, Instance, Origin, Presence, Report, Verdict, Voter
+from eco.core.model import Holding, Instance, Loss, Origin, Presence, Report, Verdict, Voter
 from eco.core.quorum import majority
 from eco.core.sight import Known, Unknown
 from eco.core.steps import Found, Hold, Start, Step
@@ -37,7 +37,16 @@ def birth(view: View, memory: Memory, policy: Policy) -> Step:
     voters = tuple(_founder(view, instance) for instance in founders)
     what = "the cluster" if number == 1 else f"generation {number}, as nothing is left of the earlier one"
     several = f"{names(founders)} are all empty and see the same registry"
-    return Found(number, voters, f"{several if len(founders) > 1 else f'{first} is empty, and alone'}: found {what}")
+    because = f"{several if len(founders) > 1 else f'{first} is empty, and alone'}: found {what}"
+    return Found(number, voters, because, loss=_given_up(view))
+
+
+def _given_up(view: View) -> Loss | None:
+    """What an empty cluster loses: all of a generation that may have served."""
+    if not may_have_served(view):
+        return None
+    anew = "this one began empty, at revision 1: restart the clients that watch"
+    return Loss(0, 0, f"everything that generation {view.newest} held is lost; {anew}")
 
 
 def obstacle_to_birth(view: View, memory: Memory, policy: Policy) -> str:

@@ -98,6 +98,23 @@ def test_a_persons_word_does_not_count_although_the_leaders_agent_cannot_beat(
     assert generations(told("abc", story)) == [1]
 
 
+def test_an_empty_cluster_in_the_place_of_a_lost_one_says_that_everything_is_lost() -> None:
+    async def story(stage: Stage) -> None:
+        for machine in stage.machines.values():
+            wipe(machine)
+        await stage.for_seconds(60)
+        agent = stage.machines["a"].agent
+        assert agent is not None
+        await agent.world.registry.order(Order(2, 0, stage.draw(), "a person", "", accept_data_loss=True))
+        await stage.until(healthy("abc"), WELL, "begun anew")
+
+    first, second = told("abc", story, snapshots_every=0, loses=True).judge.charters.values()
+
+    assert first.loss is None
+    assert second.loss is not None
+    assert second.loss.says.startswith("everything that generation 1 held is lost")
+
+
 @pytest.mark.parametrize("late", [5.0, 45.0])
 def test_an_accepted_loss_founds_no_empty_cluster_beside_one_that_serves(late: float) -> None:
     """The wiped node is behind a partition, its list names nobody else, and there are no snapshots."""
