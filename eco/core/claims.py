@@ -104,7 +104,7 @@ def _open(view: View, memory: Memory, policy: Policy, voters: tuple[Voter, ...])
     spared = overdue and complete(view, memory)
     lost = bare or [v.name for v in still if v.name not in here and (view.orders or overdue) and not spared]
     ask = "; or go on without: eco recover --yes" if spared else ""
-    way_out = f"; or say that it is lost: eco recover --lost {lost[0]}" if lost else ask
+    way_out = f"; or say {'who' if still[1:] else 'that it'} is lost: eco recover --lost {lost[0]}" if lost else ask
     return f"awaiting {listed([_awaited(view, v) for v in still])}{way_out}"
 
 
@@ -366,7 +366,8 @@ def _earlier(view: View) -> str:
     if not still:
         return ""
     doubt = "which may hold more of an earlier generation than what is left"
-    return f"awaiting {listed(still)}, {doubt}; or say that it is lost: eco recover --lost {still[0]}"
+    way_out = f"or say {'who' if still[1:] else 'that it'} is lost: eco recover --lost {still[0]}"
+    return f"awaiting {listed(still)}, {doubt}; {way_out}"
 
 
 def _rolled_back(view: View) -> str:

@@ -85,7 +85,7 @@ class Prospect(Struct, frozen=True):
 
 def prospect(o: Observation, policy: Policy, order: Order | None = None) -> Prospect:
     """What follows from the facts, and from the order if it were written."""
-    o = _as_found(o)
+    o = as_found(o)
     view = View(o)
     as_it_is = View(_with(o, order))
     ordered = frozen_view(as_it_is.o)
@@ -196,11 +196,15 @@ def _as_if_frozen(sight: Sight[Report], number: int) -> Sight[Report]:
             assert_never(sight.value.holding)
 
 
-def _as_found(o: Observation) -> Observation:
+def as_found(o: Observation) -> Observation:
     """The look without the snapshots that agents have found to be corrupt: only who has fetched one knows."""
     if isinstance(o.archive, Unknown):
         return o
-    found = {key: f"{name} has found it corrupt" for name, r in View(o).reports.items() for key in r.condemned}
+    found = {
+        key: f"{name} has found it corrupt, and remembers that until it is restarted"
+        for name, r in View(o).reports.items()
+        for key in r.condemned
+    }
     archive = o.archive.value
     sound = tuple(each for each in archive.snapshots if each.key not in found)
     return replace(o, archive=Known(replace(archive, snapshots=sound, condemned={**found, **archive.condemned})))

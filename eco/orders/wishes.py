@@ -13,7 +13,7 @@ from eco.core.seeding import listed
 from eco.core.sight import Known, Unknown
 from eco.core.view import LOST, Evidence, View
 from eco.errors import Refused
-from eco.orders.prospect import blindness, forgotten, frozen_view, newest_held, serving
+from eco.orders.prospect import as_found, blindness, forgotten, frozen_view, newest_held, serving
 from eco.snapshots.choosing import named
 from eco.status.asked import RecoverRequest
 
@@ -56,7 +56,7 @@ def request(o: Observation, wish: Wish) -> RecoverRequest:
         raise Refused(f"nothing is left that the cluster could be recovered from; {remedy}")
     lost = {pair for name in wish.lost for pair in _lost(view, name)}
     absent = {(_absent(view, name), "") for name in wish.birth_without}
-    chosen = _snapshot(o, wish.snapshot) if wish.snapshot else None
+    chosen = _snapshot(as_found(o), wish.snapshot) if wish.snapshot else None
     if chosen is not None and not wish.accept_data_loss:
         _check_reach(o, chosen)
     return RecoverRequest(

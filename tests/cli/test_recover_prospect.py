@@ -441,3 +441,11 @@ def test_a_snapshot_that_the_agents_have_found_corrupt_is_not_promised() -> None
     seen, _ = considered(replace(look((SNAPSHOT,)), peers=empty), accept=True)
 
     assert seen.loss == "everything that the cluster held would be lost: it would begin empty"
+
+
+def test_nor_can_it_be_ordered() -> None:
+    o = look((SNAPSHOT,), a=report("a", condemned=(SNAPSHOT.key,)))
+
+    _, refusal = considered(o, snapshot=SNAPSHOT.key, accept=True)
+
+    assert refusal.startswith(f"{SNAPSHOT.key} is corrupt: a has found it corrupt")

@@ -1660,4 +1660,32 @@ FOUND = (
         "lasts=lasts",
         "tests/sim/test_long_outages.py::test_a_founder_whose_etcd_is_starting_calls_no_person",
     ),
+    mutant(
+        "found: the roster of a promotion that was given up is its record",
+        "eco/core/view.py",
+        "*self.voter_sets, *(r.voters for r in self.rosters if r.confirmed))\n        return frozenset(",
+        "*self.voter_sets, *(r.voters for r in self.rosters))\n        return frozenset(",
+        "tests/sim/test_late_changes.py::test_a_voter_is_awaited_that_was_promoted_after_its_roster_was_superseded_and_before_the_next",
+    ),
+    mutant(
+        "found: the late volume of a voter on no record is passed over",
+        "eco/core/claims.py",
+        " | unmounted(view))",
+        ")",
+        "tests/sim/test_members_off_the_record.py::test_a_voter_on_no_record_whose_volume_is_late_is_awaited_until_given_up[True]",
+    ),
+    mutant(
+        "found: a promotion by hand is forgotten with the store",
+        "eco/core/view.py",
+        " or said or bool(self.unrecorded)",
+        " or said",
+        "tests/sim/test_members_off_the_record.py::test_who_has_heard_of_a_promotion_by_hand_does_not_take_that_back_when_it_loses_the_store",
+    ),
+    mutant(
+        "found: an empty cluster in the place of a lost one has lost nothing",
+        "eco/core/seeding.py",
+        ", loss=_given_up(view))",
+        ")",
+        "tests/sim/test_traces_of_recoveries.py::test_an_empty_cluster_in_the_place_of_a_lost_one_says_that_everything_is_lost",
+    ),
 )

@@ -25,8 +25,8 @@ if TYPE_CHECKING:
 
 SUMMED = "sizes, sums, etcd's own hash, and every page of the database"
 UNSUMMED = (
-    "it unpacks, and every page of the database is sound; the original operator noted no sums, so that nobody can"
-    " tell whether it is what was taken"
+    "it unpacks, etcd's own hash is right where it has one, and every page of the database is sound; the original"
+    " operator noted no sums of its own"
 )
 
 
