@@ -30,6 +30,22 @@ WORD = 190.0
 """The same where a person alone says that voters are lost: the registry is watched for 150 s first."""
 STRENGTH = 60.0
 """Seconds within which all members are there again."""
+MILESTONES = {
+    "the pledge": r"stamp\.json: generation 1 pledge$",
+    "the side directory's stamp": r"stamp\.json: generation 1 pledge side$",
+    "the log's last entries applied": r"start etcd on a leash,",
+    "the extract put in its place": r"copy/member/snap/db to eco/next",
+    "a new cluster made of it": r"start etcdutl on a leash,",
+    "what is made ready put in its place": r"restored/member to eco/next",
+    "the side directory's seal": r"os\.rename .*restored\.json$",
+    "the charter": r"charters/#\.json",
+    "the stamp of the swap": r"stamp\.json: generation 1 pledge side swapping",
+    "the old data set aside": r"os\.rename member to eco/old",
+    "the new data put in": r"os\.rename eco/next/#/member to member",
+    "the stamp of the new data": r"stamp\.json: generation 2$",
+    "the start of etcd": r"start etcd, stamped generation 2",
+}
+"""What has to happen for a survivor's data to become a new generation, and how its effect is named."""
 
 
 def power_off(nodes: Iterable[Node]) -> float:

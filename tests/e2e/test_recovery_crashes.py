@@ -13,6 +13,7 @@ import pytest
 from tests.e2e.patience import eventually
 from tests.e2e.processes import is_stopped
 from tests.e2e.recovery import (
+    MILESTONES,
     QUICK,
     append_alone,
     arm,
@@ -33,22 +34,6 @@ if TYPE_CHECKING:
 
 pytestmark = pytest.mark.long
 
-MILESTONES = {
-    "the pledge": r"stamp\.json: generation 1 pledge$",
-    "the side directory's stamp": r"stamp\.json: generation 1 pledge side$",
-    "the log's last entries applied": r"start etcd on a leash,",
-    "the extract put in its place": r"copy/member/snap/db to eco/next",
-    "a new cluster made of it": r"start etcdutl on a leash,",
-    "what is made ready put in its place": r"restored/member to eco/next",
-    "the side directory's seal": r"os\.rename .*restored\.json$",
-    "the charter": r"charters/#\.json",
-    "the stamp of the swap": r"stamp\.json: generation 1 pledge side swapping",
-    "the old data set aside": r"os\.rename member to eco/old",
-    "the new data put in": r"os\.rename eco/next/#/member to member",
-    "the stamp of the new data": r"stamp\.json: generation 2$",
-    "the start of etcd": r"start etcd, stamped generation 2",
-}
-"""What has to happen for a survivor's data to become a new generation, and how its effect is named."""
 EVERY = "|".join(MILESTONES.values())
 STILL = 1.5
 """Seconds for which an agent stands still: some looks of the others."""
