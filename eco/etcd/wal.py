@@ -59,6 +59,13 @@ _CHANGE = b"\x08\x01"
 _OUSTING = re.compile(rb"\x08\x01(?:[\x10\x18][\x80-\xff]*[\x00-\x7f]){2}\x22.(?:\x08\x00)?\x10\x01\x18", re.DOTALL)
 """An entry that changes the members; and one that removes a member, up to its id, although no request has asked for it:
 only `--force-new-cluster` writes such (`CreateConfigChangeEnts` in server/storage/util.go)."""
+_VARINT = rb"[\x80-\xff]*[\x00-\x7f]"
+_MISTYPED = {
+    ENTRY: re.compile(rb"\x08(?!\x00)%b(?:[\x10\x18]%b){0,2}\Z" % (_VARINT, _VARINT)),
+    STATE: re.compile(rb"(?:\x08\x00)?\x10[^\x00]|\x08\x01(?:[\x10\x18]%b){2}\x22" % _VARINT),
+}
+"""The data of a HardState in an entry's record, and the reverse: their types are one bit apart, which no checksum
+covers. A HardState begins with a term, never 0; an entry with its type, and has data unless that is 0."""
 _LENGTH = Struct("<Q")
 _SIZE = (1 << 56) - 1
 _TOP = (0x00, 0x87, 0x86, 0x85, 0x84, 0x83, 0x82, 0x81)
@@ -491,7 +498,11 @@ def _unpacked(offset: int, buffer: bytes, start: int, end: int) -> tuple[int, in
                 return buffer[start + 1], crc, b""
             size, data = _varint(buffer, at + 1)
             if buffer[at] == _DATA_TAG and data + size == end:
-                return buffer[start + 1], crc, buffer[data:end]
+                kind = buffer[start + 1]
+                if kind in _MISTYPED and _MISTYPED[kind].match(buffer, data, end):
+                    torn = _has_zero_sector(offset + _LENGTH.size, buffer[start:end])
+                    raise _Broken(f"a record of another type than it says at byte {offset}", torn=torn)
+                return kind, crc, buffer[data:end]
     except IndexError:
         pass
     torn = _lacks_head(offset + _LENGTH.size, buffer[start:end])

@@ -305,6 +305,22 @@ def test_a_flipped_length_is_damage_not_the_end_of_the_log(tmp_path: Path) -> No
             assert wal.read(tmp_path).damage
 
 
+def test_an_entry_and_a_state_whose_types_are_flipped_into_each_other_are_damage(tmp_path: Path) -> None:
+    """No checksum covers a record's type. As an entry, the last state would have its vote for a term, and win."""
+    writer = Writer()
+    writer.write(ENTRY, fields(0, 2, 1))
+    for index in (2, 3):
+        writer.entry(2, index)
+        writer.state(2, 0xA, index - 1)
+    (segment,) = wal.segments(writer.save(tmp_path))
+    sound = segment.read_bytes()
+
+    for at in (offset + 9 for offset, _ in frames(sound) if sound[offset + 9] in (ENTRY, STATE)):
+        segment.write_bytes(sound[:at] + bytes([sound[at] ^ 1]) + sound[at + 1 :])
+        log = agreed(tmp_path)
+        assert "of another type" in log.damage, log
+
+
 def test_a_glance_sees_what_etcd_would_take_for_the_end(tmp_path: Path) -> None:
     """etcd "repairs" a record whose data does not fit its frame: it drops it, and all acknowledged entries behind."""
     writer = Writer()
