@@ -163,11 +163,12 @@ def strangers(view: View) -> list[str]:
 
 
 def unmounted(view: View) -> set[str]:
-    """The listed instances that tell of no data, while a voter on no record has not turned up: any may be its node,
-    with a volume that is late. Not the voters on record, nor whom a person has given up."""
+    """The listed instances that tell of no data, while a voter on no record has neither turned up nor been removed:
+    any may be its node, with a volume that is late. Not the voters on record, nor whom a person has given up."""
     told = {name: (r.holding, r.member_id) for name, r in view.reports.items()}
     told[view.o.me] = (view.holding, view.my_id)
-    if view.unrecorded <= {*view.recorded, *(member for holding, member in told.values() if holding.is_something)}:
+    here = {member for holding, member in told.values() if holding.is_something}
+    if view.unrecorded <= {*view.recorded, *here, *removals(view, view.newest)}:
         return set()
     empty = {name for name, (holding, _) in told.items() if not holding.is_something}
     known = {v.name for voters in view.voter_sets for v in voters} | view.named_lost

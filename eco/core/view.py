@@ -666,8 +666,9 @@ class View:
 
     @property
     def dropped(self) -> tuple[Id, ...]:
-        """The former voters on record whose removal my data holds: it has all that they were sent."""
-        former = {voter.member_id for _, voter in self.former_since(self.generation)}
+        """The former voters, on record or still named by a peer, whose removal my data holds: it has all that they
+        were sent."""
+        former = {voter.member_id for _, voter in self.former_since(self.generation)} | self.unrecorded
         return tuple(i for i in self.disk.removed if i in former) if self.disk is not None else ()
 
     @property

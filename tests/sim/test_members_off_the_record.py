@@ -24,6 +24,7 @@ from tests.sim.stories import (
     isolate,
     lasting_learner,
     leader,
+    leave_only,
     mount_late,
     order,
     serving,
@@ -287,6 +288,30 @@ def test_a_removed_voter_of_which_an_emptied_store_knows_nothing_is_no_change_by
         assert stage.judge.charters[2].loss is None
 
     told("abc", story)
+
+
+def test_no_newcomer_is_taken_for_a_removed_voter_that_only_a_member_which_was_off_still_names() -> None:
+    """The store was emptied since, so that no roster does. The other survivor holds the removal."""
+
+    async def story(stage: Stage) -> None:
+        await stage.for_seconds(20)
+        removed = stage.machines["e"]
+        off, stays, *_ = (machine for machine in followers(stage) if machine is not removed)
+        off.lose_power()
+        stage.provider.desired, removed.presence = 4, Presence.LEAVING
+        await stage.until(lambda _: removed.released, WELL, "removed")
+        destroy(stage, "e")
+        await stage.for_seconds(30)
+        restore(stage, {})
+        await stage.for_seconds(60)
+
+        await leave_only(stage, stays.name, but=off.name)
+        off.power_on()
+        stage.add("n").start_agent()
+
+        await stage.until(founded(2), LONG, "recovered")
+
+    told("abcde", story)
 
 
 async def three_of_four(stage: Stage) -> tuple[set[str], Machine]:
