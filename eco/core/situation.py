@@ -418,7 +418,7 @@ def waiting_for_quorum(view: View, memory: Memory, policy: Policy) -> str:
 
 def _about_to_recover(view: View, memory: Memory, policy: Policy) -> str:
     """Who is lost is not awaited, in the seconds that a leader is given all the same."""
-    why = breach(view) if view.registry is not None and electing(view, memory, policy) else ""
+    why = breach(view) if view.founded_since(view.newest) and electing(view, memory, policy) else ""
     return f"no quorum serves; {why}, unless a leader turns up in the next seconds" if why else ""
 
 

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from msgspec.structs import replace
+
 from eco.core.decision import Memory
 from eco.core.model import Holding
 from eco.core.tick import tick
@@ -24,3 +26,14 @@ def test_voters_that_are_known_to_be_lost_are_not_said_to_be_awaited() -> None:
 
     assert "b (wiped) and c (wiped) will not come back" in at_first.because
     assert at_first.because.endswith("unless a leader turns up in the next seconds")
+
+
+def test_the_losses_of_an_earlier_generation_are_not_told_of_mine_where_the_store_was_rolled_back() -> None:
+    stamp = replace(mine().stamp, generation=2, cluster_id="c2")
+    joined = {name: says(name, Holding.RUNNING, generation=2, cluster_id="c2") for name in "de"}
+    o = scene(mine(stamp=stamp, cluster_id="c2"), {**joined, "b": None, "c": None}, gone=("b", "c"), process=RUNNING)
+
+    at_first = tick(Memory(), o, POLICY)
+
+    assert "lost for good" not in at_first.because
+    assert "the registry has lost the charter of generation 2" in at_first.because
