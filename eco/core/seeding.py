@@ -38,15 +38,18 @@ def birth(view: View, memory: Memory, policy: Policy) -> Step:
     what = "the cluster" if number == 1 else f"generation {number}, as nothing is left of the earlier one"
     several = f"{names(founders)} are all empty and see the same registry"
     because = f"{several if len(founders) > 1 else f'{first} is empty, and alone'}: found {what}"
-    return Found(number, voters, because, loss=_given_up(view))
+    return Found(number, voters, because, loss=_given_up(view, memory))
 
 
-def _given_up(view: View) -> Loss | None:
-    """What an empty cluster loses: all of a generation that may have served."""
-    if not may_have_served(view):
+def _given_up(view: View, memory: Memory) -> Loss | None:
+    """What an empty cluster loses: all of a generation that may have served, or of one whose charter is gone."""
+    beaten = view.registry is not None and view.registry.alive.counter > 0
+    traces = beaten or memory.cautions.stored or any(r.stored for r in view.reports.values())
+    if not (may_have_served(view) if view.charter else traces):
         return None
+    earlier = f"generation {view.newest}" if view.charter else "the earlier cluster"
     anew = "this one began empty, at revision 1: restart the clients that watch"
-    return Loss(0, 0, f"everything that generation {view.newest} held is lost; {anew}")
+    return Loss(0, 0, f"everything that {earlier} held is lost; {anew}")
 
 
 def obstacle_to_birth(view: View, memory: Memory, policy: Policy) -> str:

@@ -7,11 +7,14 @@ from typing import Any
 import pytest
 from msgspec.structs import replace
 
-from eco.core.model import ArchiveView, Beat, Origin, Snapshot, Work
+from eco.core.decision import CHARTER, Cautions, Memory
+from eco.core.model import ArchiveView, Beat, Order, Origin, Snapshot, Work
 from eco.core.reseeding import loss
 from eco.core.sight import Known
+from eco.core.steps import Found
+from eco.core.tick import tick
 from eco.core.view import View
-from tests.core.scenes import bare, founding, made_ready, scene
+from tests.core.scenes import POLICY, bare, founding, made_ready, nothing, scene
 
 LAST = Snapshot("s5", 40, 1, 1, 50, 2, taken_at="2026-03-01T10:00:00+00:00", raw_sha256="x")
 BEAT = Beat(9, at="2026-03-01T09:59:50+00:00", index=50, revision=40, generation=1)
@@ -72,3 +75,16 @@ def test_the_end_of_a_log_that_nobody_confirmed_is_told_all_the_same() -> None:
     final = replace(LAST, unsure=2)
 
     assert "so may up to 2 of the writes before it" in said(final, ArchiveView((final,)))
+
+
+@pytest.mark.parametrize("witness", ["a", "b", "nobody"])
+def test_an_empty_cluster_in_an_emptied_store_tells_of_a_loss_if_anybody_has_seen_the_earlier(witness: str) -> None:
+    """The same order begins the very first one, where births are left to a person."""
+    seen = {witness: f"{CHARTER} 1"}
+    peers = {name: nothing(name, stored=seen.get(name, "")) for name in "bc"}
+    o = scene(bare(), peers, charters=(), orders=(Order(1, 0, "n", "a person", "", accept_data_loss=True),))
+
+    step = tick(Memory(cautions=Cautions(stored=seen.get("a", ""))), o, POLICY).step
+
+    assert isinstance(step, Found)
+    assert (step.loss is None) is (witness == "nobody")
