@@ -77,7 +77,7 @@ class Judge:
         self.torn: set[int] = set()
         """What an extraction said that it could not keep."""
         self.obeying = False
-        """An operator's word may cost writes, and forks what it was wrong about."""
+        """An operator's word may cost writes, and forks what it was wrong about. A founding still tells its loss."""
         self.charters: dict[int, Charter] = {}
         self.rosters: dict[int, list[Roster]] = {}
         self.acknowledged = 0
@@ -359,14 +359,14 @@ class Judge:
         missing = set(self.ledger) - kept
         self.lost += len(missing)
         revisions = [self.ledger.pop(write) for write in missing]
-        if not missing or self.obeying:
+        if not missing:
             return
         if charter.loss is None:
             self.violated(f"I2: {len(missing)} writes are lost, and charter {charter.number} does not say so")
         self._window(charter, min(revisions), kept)
         missing -= self.torn
         founder = self._stage.machines.get(charter.by)
-        if founder is None or not missing:
+        if founder is None or not missing or self.obeying:
             return
         held = [(name, len(missing & log.writes())) for name, log in self._reach(founder) if missing & log.writes()]
         if held:

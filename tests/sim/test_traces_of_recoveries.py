@@ -10,7 +10,9 @@ from msgspec.structs import replace
 from eco.core.claims import RELAPSE, RELAPSES
 from eco.core.model import Exit, Order, Pledge, Presence
 from eco.errors import Unavailable
+from eco.orders.wishes import Wish, request
 from eco.sim.stage import Stage, healthy
+from eco.status.asked import order_of
 from tests.sim.stories import (
     INSTANT,
     LONG,
@@ -31,7 +33,7 @@ from tests.sim.stories import (
     told,
     wipe,
 )
-from tests.sim.test_restored_stores import recover
+from tests.sim.test_restored_stores import looked, recover, restore
 
 if TYPE_CHECKING:
     from eco.sim.machine import Machine
@@ -113,6 +115,38 @@ def test_an_empty_cluster_in_the_place_of_a_lost_one_says_that_everything_is_los
     assert first.loss is None
     assert second.loss is not None
     assert second.loss.says.startswith("everything that generation 1 held is lost")
+
+
+async def lose_everything(stage: Stage, *, after: float, but: str = "") -> None:
+    """Every disk and snapshot is lost, and `after` so many seconds the store's content; a person accepts that."""
+    await stage.for_seconds(20)
+    for key in stage.snapshots:
+        stage.rot(key)
+    for machine in stage.machines.values():
+        wipe(machine)
+    await stage.for_seconds(after)
+    restore(stage, {}, but=but)
+    await stage.for_seconds(60)
+    assert not stage.judge.charters
+    stage.judge.obeying = True  # revisions begin anew
+    agent = stage.machines["a"].agent
+    assert agent is not None
+    asked = request(await looked(stage, "a"), Wish(accept_data_loss=True))
+    await agent.world.registry.order(order_of(asked, "a", agent.world.wall()))
+
+
+@pytest.mark.parametrize("snapshots", [False, True])
+def test_so_does_an_empty_cluster_where_the_store_has_lost_the_charters(*, snapshots: bool) -> None:
+    """Corrupt snapshots tell of the earlier one, or the agents alone remember it."""
+
+    async def story(stage: Stage) -> None:
+        await lose_everything(stage, after=0 if snapshots else 20, but="/snapshots/" * snapshots)
+        await stage.until(healthy("abc"), WELL, "begun anew")
+
+    (charter,) = told("abc", story, snapshots_every=1800 * snapshots, loses=True).judge.charters.values()
+
+    assert charter.loss is not None
+    assert charter.loss.says.startswith("everything that the earlier cluster held is lost")
 
 
 @pytest.mark.parametrize("late", [5.0, 45.0])
