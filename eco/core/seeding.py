@@ -220,7 +220,8 @@ def _obstacle(view: View, instance: Instance) -> str:
 def _objection(report: Report, number: int) -> str:
     """What is made ready for the very number that is to be founded is a rival's: the create decides."""
     if report.side not in {0, number}:
-        return f"{report.name} holds what it has made ready for number {report.side}"
+        way_out = "if the store of then is lost for good, stop eco there and move the data directory away"
+        return f"{report.name} holds what it has made ready for number {report.side}: {way_out}"
     if report.holding is not Holding.EMPTY:
         return f"{report.name} does not report an empty disk but {report.holding.value}: {report.because}"
     if report.leaving or report.stopping or report.paused:

@@ -149,6 +149,24 @@ def test_so_does_an_empty_cluster_where_the_store_has_lost_the_charters(*, snaps
     assert charter.loss.says.startswith("everything that the earlier cluster held is lost")
 
 
+def test_what_was_made_ready_before_the_store_was_lost_is_awaited_with_a_way_out() -> None:
+    """It may be the only copy of a generation that was founded: no order gives it up."""
+
+    async def story(stage: Stage) -> None:
+        await lose_everything(stage, after=20)
+        for name in "bc":
+            await stage.for_seconds(20)
+            agent = stage.machines["a"].agent
+            assert agent is not None
+            assert agent.decision is not None
+            assert agent.decision.because.startswith(f"{name} holds what it has made ready for number 2")
+            assert agent.decision.because.endswith("stop eco there and move the data directory away")
+            wipe(stage.machines[name])
+        await stage.until(healthy("abc"), WELL, "begun anew")
+
+    told("abc", story, loses=True)
+
+
 @pytest.mark.parametrize("late", [5.0, 45.0])
 def test_an_accepted_loss_founds_no_empty_cluster_beside_one_that_serves(late: float) -> None:
     """The wiped node is behind a partition, its list names nobody else, and there are no snapshots."""
