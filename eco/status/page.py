@@ -377,20 +377,19 @@ def _charters(o: Observation) -> tuple[Charter, ...]:
 
 
 def lost(o: Observation) -> Loss | None:
-    """What the newest founding may have lost; else one of the hour before it, which nobody may have noticed yet."""
+    """What the newest founding may have lost; or one of the hour before it, which nobody may have noticed yet, where
+    that loss begins earlier."""
     last = newest(o)
     if last is None:
         return None
-    if last.loss is not None:
-        return last.loss
     since = (instant(last.at) or inf) - LATELY
-    for charter in reversed(_charters(o)):
-        if charter.loss is not None and (instant(charter.at) or -inf) >= since:
-            return replace(
-                charter.loss,
-                says=f"nothing now, but shortly before, by generation {charter.number}: {charter.loss.says}",
-            )
-    return None
+    lately = (c for c in reversed(_charters(o)) if c is last or (instant(c.at) or -inf) >= since)
+    losses = {c.number: c.loss for c in lately if c.loss is not None}
+    number = min(losses, key=lambda each: losses[each].revision, default=last.number)
+    if number == last.number:
+        return last.loss
+    now = f"{last.loss.says}; and" if last.loss is not None else "nothing now, but"
+    return replace(losses[number], says=f"{now} shortly before, by generation {number}: {losses[number].says}")
 
 
 def _founding(charter: Charter) -> Founding:

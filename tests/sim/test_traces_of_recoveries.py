@@ -167,6 +167,30 @@ def test_what_was_made_ready_before_the_store_was_lost_is_awaited_with_a_way_out
     told("abc", story, loses=True)
 
 
+def test_the_loss_of_a_recovery_is_not_hidden_by_that_of_the_next() -> None:
+    async def story(stage: Stage) -> None:
+        await stage.for_seconds(60)
+        for machine in stage.machines.values():
+            wipe(machine)
+        await stage.until(founded(2), WELL, "founded")
+        await stage.until(healthy("abc"), WELL, "well")
+        await leave_only(stage, "a")
+        await stage.until(founded(3), WELL, "founded again")
+        await stage.for_seconds(30)
+
+        agent, (_, first, second) = stage.machines["a"].agent, (c.loss for c in stage.judge.charters.values())
+        assert agent is not None
+        assert agent.page is not None
+        assert (shown := agent.page.lost) is not None
+        assert first is not None
+        assert second is not None
+        assert (shown.revision, shown.seconds) == (first.revision, first.seconds)
+        assert first.says in shown.says
+        assert second.says in shown.says
+
+    told("abc", story, loses=True)
+
+
 @pytest.mark.parametrize("late", [5.0, 45.0])
 def test_an_accepted_loss_founds_no_empty_cluster_beside_one_that_serves(late: float) -> None:
     """The wiped node is behind a partition, its list names nobody else, and there are no snapshots."""
