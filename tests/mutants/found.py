@@ -1688,4 +1688,18 @@ FOUND = (
         ")",
         "tests/sim/test_traces_of_recoveries.py::test_an_empty_cluster_in_the_place_of_a_lost_one_says_that_everything_is_lost",
     ),
+    mutant(
+        "found: a state of the log passes for an entry",
+        "eco/etcd/wal.py",
+        "if kind in _MISTYPED and _MISTYPED[kind].match(buffer, data, end):",
+        "if False:",
+        "tests/etcd/test_wal.py::test_an_entry_and_a_state_whose_types_are_flipped_into_each_other_are_damage",
+    ),
+    mutant(
+        "found: the newest loss hides an earlier one",
+        "eco/status/page.py",
+        "number = min(losses,",
+        "number = max(losses,",
+        "tests/sim/test_traces_of_recoveries.py::test_the_loss_of_a_recovery_is_not_hidden_by_that_of_the_next",
+    ),
 )
