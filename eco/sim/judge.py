@@ -78,6 +78,8 @@ class Judge:
         """What an extraction said that it could not keep."""
         self.obeying = False
         """An operator's word may cost writes, and forks what it was wrong about. A founding still tells its loss."""
+        self.unrelated = False
+        """A second cluster is born by right, and knows nothing of the first, whose writes are in the same ledger."""
         self.charters: dict[int, Charter] = {}
         self.rosters: dict[int, list[Roster]] = {}
         self.acknowledged = 0
@@ -359,7 +361,7 @@ class Judge:
         missing = set(self.ledger) - kept
         self.lost += len(missing)
         revisions = [self.ledger.pop(write) for write in missing]
-        if not missing:
+        if not missing or self.unrelated:
             return
         if charter.loss is None:
             self.violated(f"I2: {len(missing)} writes are lost, and charter {charter.number} does not say so")

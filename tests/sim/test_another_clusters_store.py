@@ -34,7 +34,7 @@ if TYPE_CHECKING:
 def two_clusters() -> tuple[Stage, Objects]:
     """The stage, on which two clusters serve by right, and the store of the second."""
     stage = Stage(SEED, "abc", snapshots_every=60.0)
-    stage.judge.obeying = True
+    stage.judge.obeying = stage.judge.unrelated = True
     return stage, Objects(stage.rng, lambda *_: None, stage.context)
 
 

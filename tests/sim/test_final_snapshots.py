@@ -91,7 +91,7 @@ def test_after_a_final_snapshot_it_is_said_on_which_condition_nothing_is_lost(*,
         said = await said_after_all_disks_are_lost(stage)
 
         assert said.startswith(f"writes after revision {final.revision} ")
-        assert "has logged this as its final snapshot and none has served since" in said
+        assert "has logged this as its final snapshot, and none has served since" in said
 
     assert bool(told("abc", story, loses=again).judge.lost) is again
 

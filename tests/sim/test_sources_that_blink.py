@@ -344,7 +344,7 @@ async def refused_for_its_number(stage: Stage) -> None:
 async def refused_for_its_registry(stage: Stage) -> None:
     """While a, b and c were off, the store was emptied, and d, e and f have begun anew in it."""
     off(stage)
-    stage.judge.obeying = True
+    stage.judge.obeying = stage.judge.unrelated = True
     restore(stage, {})
     for name in "abc":
         stage.machines[name].listed = False
