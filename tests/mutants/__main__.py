@@ -1,7 +1,5 @@
 """`make mutants`: break the product on purpose, one rule at a time, and see that the tests notice.
 
-    python -m tests.mutants [WORD ...]     those whose names hold one of the words; all without any
-
 The tests that are named must pass on the sound product first. Then each mutant has a process of its own. One survives
 when a test that must catch it passes, and when that fails for another reason than an assertion or a verdict: a control
 that cannot fail, or fails for everything, controls nothing.
@@ -9,6 +7,7 @@ that cannot fail, or fails for everything, controls nothing.
 
 from __future__ import annotations
 
+import argparse
 import multiprocessing
 import sys
 import time
@@ -19,12 +18,14 @@ from tests.mutants.listed import MUTANTS
 from tests.mutants.trial import held, survival
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable
+    from collections.abc import Iterable, Sequence
 
     from tests.mutants.mutant import Mutant
     from tests.mutants.trial import Job
 
 PROCESSES = 2
+PARTS = 6
+"""So many runs with `--part` try them all."""
 
 
 def _sound(mutants: Iterable[Mutant]) -> list[Job]:
@@ -33,9 +34,20 @@ def _sound(mutants: Iterable[Mutant]) -> list[Job]:
     return [(file, (), tuple(some)) for file, some in groupby(tests, lambda test: test.partition("::")[0])]
 
 
-def main(words: list[str]) -> int:
+def part(number: int) -> Sequence[Mutant]:
+    """One of the parts, which any number names: they begin anew after the last."""
+    return MUTANTS[number % PARTS :: PARTS]
+
+
+def main() -> int:
     """1 when a mutant survives."""
-    chosen = {m.name: m for m in MUTANTS if not words or any(word in m.name for word in words)}
+    parser = argparse.ArgumentParser(prog="python -m tests.mutants", description=__doc__)
+    which = parser.add_mutually_exclusive_group()
+    which.add_argument("words", nargs="*", default=[], help="those whose names hold one of these; all without any")
+    which.add_argument("--part", type=int, help=f"one of {PARTS} parts: any number names one")
+    asked = parser.parse_args()
+    words, among = asked.words, MUTANTS if asked.part is None else part(asked.part)
+    chosen = {m.name: m for m in among if not words or any(word in m.name for word in words)}
     if unknown := [word for word in words if not any(word in name for name in chosen)]:
         names = "".join(f"  {m.name}\n" for m in MUTANTS)
         _say(f"{names}none of these mutants has in its name: {', '.join(unknown)}")
@@ -53,7 +65,8 @@ def main(words: list[str]) -> int:
             _say(f"{'SURVIVED' if because else 'caught':8} {trial.seconds:4.1f} s  {name}: {told[:160]}")
             survived += [f"\n  {name}: {because}"] if because else []
     took = time.monotonic() - began
-    _say(f"{len(chosen) - len(survived)} caught, {len(survived)} survived, in {took:.0f} s{''.join(survived)}")
+    told = f"{len(chosen) - len(survived)} caught, {len(survived)} survived, {len(MUTANTS) - len(chosen)} not tried"
+    _say(f"{told}, in {took:.0f} s{''.join(survived)}")
     return 1 if survived else 0
 
 
@@ -63,4 +76,4 @@ def _say(line: str) -> None:
 
 
 if __name__ == "__main__":
-    sys.exit(main(sys.argv[1:]))
+    sys.exit(main())
