@@ -125,15 +125,17 @@ class Pulse:
     async def _feel(self, url: str, *, read: bool) -> tuple[str, bool, bool, bool]:
         """Leader, whether reads work (taken on trust between two reads), whether it is a learner, and whether its data
         is not where it was."""
-        deleted = False
+        deleted, leader, learns = False, "", False
         with suppress(Unavailable):
             deleted = not self.world.data.is_there()
         try:
-            status = await self.world.api.status((url,))
-            readable = not status.is_learner and (not read or await self.world.api.readable((url,)))
+            with suppress(Refused):  # who is shut out still learns whether a quorum serves
+                status = await self.world.api.status((url,))
+                leader, learns = status.leader, status.is_learner
+            readable = not learns and (not read or await self.world.api.readable((url,)))
         except (Unavailable, Refused, Corrupt):
             return ("", False, False, deleted)
-        return (status.leader, readable, status.is_learner, deleted)
+        return (leader, readable, learns, deleted)
 
 
 @dataclass

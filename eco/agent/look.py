@@ -18,6 +18,7 @@ from eco.core.model import (
     NOT_ASKED,
     NOT_RUNNING,
     NOT_SERVED,
+    SHUT_OUT,
     ArchiveView,
     Cluster,
     Data,
@@ -245,12 +246,20 @@ class Looker:
     async def _mine(self, instance: Instance | None, known: tuple[Instance, ...], deadline: float) -> Sight[Cluster]:
         if instance is None:
             return Unknown("my own address is not known")
-        sight = await _sight(deadline, self._cluster, (self.world.client_url(instance),), known, deadline)
+        sight = await _sight(deadline, self._own_cluster, (self.world.client_url(instance),), known, deadline)
         process = self.world.child.look()
         if isinstance(sight, Known) and isinstance(process, Running):
             self.world.child.served()
             self._outgrown = process.pid
         return sight
+
+    async def _own_cluster(self, urls: tuple[str, ...], known: tuple[Instance, ...], deadline: float) -> Cluster:
+        try:
+            return await self._cluster(urls, known, deadline)
+        except Refused as denial:
+            if await self.world.api.readable(urls):
+                raise Refused(f"{SHUT_OUT}: {denial}") from denial
+            raise
 
     async def _cluster(self, urls: tuple[str, ...], known: tuple[Instance, ...], deadline: float) -> Cluster:
         """The cluster as the member behind `urls` shows it. A learner lists no members."""

@@ -96,7 +96,7 @@ def matters(page: Page, wall: float) -> Iterator[Matter]:
         elif not alarm.startswith((f"{situation.value}: ", MUTE)):
             yield Matter(mark(alarm), alarm)
     voting = sorted(row.name for row in page.members if row.role == "voter" and row.raft_index is not None)
-    if page.report.serving and len(voting) < (page.desired or 0):
+    if page.report.serving and 0 < len(voting) < (page.desired or 0):
         said = f"of {page.desired} nodes, only {', '.join(voting)} vote\n{MANUAL}/alerts/EcoMembersMissing.md"
         yield Matter(mark("too few voters"), said)
     founded = instant(page.founding.at) if page.founding else None

@@ -865,6 +865,8 @@ class Report(Struct, frozen=True):
 # ---------------------------------------------------------------- the whole
 
 NOT_RUNNING = Unknown("etcd does not run")
+SHUT_OUT = "it serves, and turns eco away"
+"""How the reason begins where etcd tells nothing else: it confirms a read before it looks at who asks."""
 NOT_SERVED = Unknown("no peer serves")
 NOT_ASKED = Unknown("the store's snapshots were not looked at")
 NOT_COMPARED = Unknown("what etcd would be started with was not looked at")

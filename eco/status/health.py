@@ -59,7 +59,7 @@ WORDS: Mapping[str, tuple[Health, str]] = {
         Situation.RESEEDING: (Health.BUSY, "prepares a recovery"),
         Situation.BEREFT: (Health.ILL, "has lost its data, as all others have"),
         Situation.NEWBORN: (Health.BUSY, "awaits the birth of the cluster"),
-        Situation.BLIND: (Health.ILL, "lacks its volume, the store or the provider"),
+        Situation.BLIND: (Health.ILL, "lacks its volume, the store, the provider or a login"),
         Situation.WAITING_FOR_QUORUM: (Health.BUSY, "awaits a quorum"),
     }.items()
 }

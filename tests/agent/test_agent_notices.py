@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING
 import pytest
 from msgspec.structs import replace
 
-from eco.agent.notices import HOURLY, LATER, OVER, PACE, SOON, TURN, Notices, mark
+from eco.agent.notices import HOURLY, LATER, OVER, PACE, SOON, TURN, Notices, mark, matters
 from eco.core.decision import Situation
 from eco.core.sight import Known, Unknown
 from eco.core.steps import Hold
@@ -257,3 +257,10 @@ async def test_a_full_database_is_told_soon_and_once_however_its_sentence_goes_o
 
     await night.goes_on(2 * LATER, page_of(alarms=(FULL,)))
     assert len(chat.texts) == 1
+
+
+def test_who_serves_and_is_not_shown_the_members_misses_none() -> None:
+    page = page_of(replace(healthy(), mine=Unknown("permission denied")))
+    shut_out = replace(page, report=replace(page.report, serving=True))
+
+    assert list(matters(shut_out, 0.0)) == []

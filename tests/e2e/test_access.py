@@ -12,8 +12,10 @@ import pytest
 from tests.e2e.gateway import TOKEN, NoAnswerError
 from tests.e2e.harness import Fleet
 from tests.e2e.patience import eventually
-from tests.e2e.recovery import QUICK, SERVICE, STRENGTH, destroy, revive
+from tests.e2e.processes import etcd_binary
+from tests.e2e.recovery import QUICK, SERVICE, STRENGTH, destroy, power_off, revive
 from tests.e2e.surfaces import drawn, surfaces
+from tests.e2e.test_operators_word import lost, orders, recover
 from tests.leaks import Secret, leaks
 
 if TYPE_CHECKING:
@@ -152,3 +154,29 @@ def whole(fleet: Fleet) -> None:
         return all(page.get("serving") for page in pages) and all(one == [("voter", "answers")] * 3 for one in well)
 
     eventually(seen, STRENGTH, "every agent sees three voters", explain=fleet.picture)
+
+
+@pytest.mark.long
+def test_no_recovery_is_ordered_while_a_quorum_serves_that_has_shut_the_agents_out(
+    new_fleet: Callable[..., Fleet],
+) -> None:
+    fleet = new_fleet(kind=Clear, extra={**QUICK, "etcd": {**QUICK["etcd"], **CHEAP}}).born()
+    a, b, c = nodes = list(fleet.nodes.values())
+    etcdctl = [str(etcd_binary().with_name("etcdctl")), "--endpoints", a.url(2379)]
+    eventually(lambda: "eco-agent" in a.etcd.call("auth/user/list", {}).get("users", ()), 30, "the agents have a user")
+    for words in (["user", "add", f"root:{PASSWORDS['root']}"], ["user", "delete", "eco-agent"], ["auth", "enable"]):
+        subprocess.run([*etcdctl, *words], check=True, capture_output=True)
+    eventually(lambda: all(node.situation != "SERVING" for node in nodes), 30, "the agents are shut out")
+    etcds = [node.etcd_pid() for node in nodes]
+
+    refusal = recover(a, "--yes", "--no-follow")
+
+    assert (refusal.returncode, orders(fleet)) == (1, []), refusal.stdout + fleet.picture()
+    assert "generation 1 serves, through a, b and c" in refusal.stderr
+    assert all("root-password" in node.shows("BLIND", 10) for node in nodes)
+    assert [node.etcd_pid() for node in nodes] == etcds
+
+    power_off([b, c])
+    a.shows("WAITING_FOR_QUORUM", 30)
+    assert recover(a, *lost([b, c]), "--yes", "--no-follow").returncode == 0
+    a.shows("FROZEN", 30)
