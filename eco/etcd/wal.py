@@ -56,10 +56,10 @@ _HEAD = re.compile(rb"\x08[\x01-\x05]\x10[\x80-\xff]{0,9}[\x00-\x7f]", re.DOTALL
 _FRAME = re.compile(rb"\x08(?<=\0\0\0[\x00\x81-\x87]\x08)[\x01-\x05]\x10")
 """What may be the beginning of a record, behind its length. With a fixed byte first, zeros are passed quickly."""
 _CHANGE = b"\x08\x01"
-_OUSTING = re.compile(rb"\x08\x01(?:[\x10\x18][\x80-\xff]*[\x00-\x7f]){2}\x22.(?:\x08\x00)?\x10\x01\x18", re.DOTALL)
+_VARINT = rb"[\x80-\xff]*[\x00-\x7f]"
+_OUSTING = re.compile(rb"\x08\x01(?:[\x10\x18]%b){2}\x22.(?:\x08\x00)?\x10\x01\x18" % _VARINT, re.DOTALL)
 """An entry that changes the members; and one that removes a member, up to its id, although no request has asked for it:
 only `--force-new-cluster` writes such (`CreateConfigChangeEnts` in server/storage/util.go)."""
-_VARINT = rb"[\x80-\xff]*[\x00-\x7f]"
 _MISTYPED = {
     ENTRY: re.compile(rb"\x08(?!\x00)%b(?:[\x10\x18]%b){0,2}\Z" % (_VARINT, _VARINT)),
     STATE: re.compile(rb"(?:\x08\x00)?\x10[^\x00]|\x08\x01(?:[\x10\x18]%b){2}\x22" % _VARINT),
