@@ -104,8 +104,13 @@ def _open(view: View, memory: Memory, policy: Policy, voters: tuple[Voter, ...])
     spared = overdue and complete(view, memory)
     lost = bare or [v.name for v in still if v.name not in here and (view.orders or overdue) and not spared]
     ask = "; or go on without: eco recover --yes" if spared else ""
-    way_out = f"; or say {'who' if still[1:] else 'that it'} is lost: eco recover --lost {lost[0]}" if lost else ask
+    way_out = f"; {or_lost(lost[0], among=len(still))}" if lost else ask
     return f"awaiting {listed([_awaited(view, v) for v in still])}{way_out}"
+
+
+def or_lost(name: str, *, among: int) -> str:
+    """The way out of a wait for so many nodes, with one of them as the example."""
+    return f"or say {'who' if among > 1 else 'that it'} is lost: eco recover --lost {name}"
 
 
 def _awaited(view: View, voter: Voter) -> str:
@@ -366,8 +371,7 @@ def _earlier(view: View) -> str:
     if not still:
         return ""
     doubt = "which may hold more of an earlier generation than what is left"
-    way_out = f"or say {'who' if still[1:] else 'that it'} is lost: eco recover --lost {still[0]}"
-    return f"awaiting {listed(still)}, {doubt}; {way_out}"
+    return f"awaiting {listed(still)}, {doubt}; {or_lost(still[0], among=len(still))}"
 
 
 def _rolled_back(view: View) -> str:

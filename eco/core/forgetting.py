@@ -10,7 +10,7 @@ from __future__ import annotations
 from math import inf
 from typing import TYPE_CHECKING
 
-from eco.core.claims import awaited_for, leaderless, missed
+from eco.core.claims import awaited_for, leaderless, missed, or_lost
 from eco.core.decision import Lack
 from eco.core.model import MEMBER, Holding, Stopped
 from eco.core.quorum import majority
@@ -149,7 +149,7 @@ def _awaited(view: View, committed: int, *, patient: bool) -> str:
     if not silent or not patient:
         return ""
     unheard = [name for name in silent if name not in view.reports]
-    way_out = f"or say that it is lost: eco recover --lost {unheard[0]}" if unheard else "or go on without: eco recover"
+    way_out = or_lost(unheard[0], among=len(silent)) if unheard else "or go on without: eco recover"
     resume = "".join(f"; or run `eco resume` on {name}, which has them" for is_paused, name in holders if is_paused)
     return f"{lacks}: awaiting {listed(silent)}, who may have them{resume}; {way_out}"
 
