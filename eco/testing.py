@@ -159,7 +159,8 @@ class MemoryStore:
     async def originals(self) -> tuple[tuple[str, int], ...]:
         """As `Store.originals`; a test puts them into `objects`."""
         await self._answer()
-        return tuple(sorted((key, len(data)) for key, data in self.objects.items() if _ORIGINAL.fullmatch(key)))
+        at_root = ((key, len(data)) for key, data in self.objects.items() if "/" not in key)
+        return tuple(sorted((key, size) for key, size in at_root if "etcd.backup" in key))
 
     async def close(self) -> None:
         """Nothing is held."""
@@ -468,9 +469,15 @@ class StoreConformance:
         """Neither before nor after our own objects are there."""
         assert await store.originals() == ()
         await store.create("cluster/a_00000000000000ff_etcd.backup", b"")
-        await store.create("a_ff_etcd.backup", b"")
-        await store.create("a_00000000000000ff_etcd.backup.json", b"")
+        await store.create("backup.json", b"")
         assert await store.originals() == ()
+
+    async def test_misnamed_backups_are_listed_too(self, store: Store, place: Place) -> None:
+        """Else an empty cluster would be born beside them."""
+        names = ("A_00000000000000FF_etcd.backup", "a_00000000000000ff_etcd.backup.gz", "a_ff_etcd.backup")
+        for name in names:
+            await self.plant(place, store, name, b"x")
+        assert await store.originals() == tuple((name, 1) for name in names)
 
     async def test_backups_of_the_original_operator_are_listed_and_downloaded(self, store: Store, place: Place) -> None:
         """Whatever its nodes are called."""

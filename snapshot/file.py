@@ -38,7 +38,7 @@ from typing import TYPE_CHECKING, ClassVar, TypeVar
 from eco.errors import Corrupt, EcoError, Problem, Refused, Unavailable
 from eco.lanes import Lanes
 from eco.settings import Form
-from snapshot.keys import folder, is_key, is_original, named
+from snapshot.keys import folder, is_key, is_like_original, is_original, named
 from snapshot.portions import portions
 
 if TYPE_CHECKING:
@@ -307,7 +307,7 @@ def _read_at(path: Path, offset: int) -> bytes:
 def _originals(root: Path) -> tuple[tuple[str, int], ...]:
     try:
         with os.scandir(root) as entries:
-            found = [entry for entry in entries if is_original(entry.name) and entry.is_file()]
+            found = [entry for entry in entries if is_like_original(entry.name) and entry.is_file()]
             return tuple(sorted((entry.name, entry.stat().st_size) for entry in found))
     except FileNotFoundError:
         return ()

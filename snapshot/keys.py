@@ -33,3 +33,8 @@ def is_key(name: str) -> bool:
 def is_original(name: str) -> bool:
     """Whether the original operator calls its backups so."""
     return bool(_ORIGINAL.fullmatch(name)) and name.isprintable()
+
+
+def is_like_original(name: str) -> bool:
+    """Whether this name at the root is one of those, or was meant to be."""
+    return "etcd.backup" in name and "/" not in name and name.isprintable()

@@ -34,7 +34,7 @@ from typing import TYPE_CHECKING, Any, ClassVar, TypeVar
 from eco.errors import Corrupt, EcoError, Refused, Unavailable
 from eco.settings import Form
 from providers.aws.service import Service, Where
-from snapshot.keys import folder, is_key, is_original, named
+from snapshot.keys import folder, is_key, is_like_original, is_original, named
 from snapshot.portions import portions
 
 if TYPE_CHECKING:
@@ -219,7 +219,7 @@ class S3Store:
     async def originals(self) -> tuple[tuple[str, int], ...]:
         """As `eco.ports.Store.originals`."""
         there = [(name, size) async for name, size in self._listed(self._at(""), Delimiter="/")]
-        return tuple(sorted((name, size) for name, size in there if is_original(name)))
+        return tuple(sorted((name, size) for name, size in there if is_like_original(name)))
 
     async def close(self) -> None:
         """As `eco.ports.Store.close`."""

@@ -326,7 +326,7 @@ class ArchiveView(Struct, frozen=True):
     best one, "" when it could. `unread` are the manifests that the store refuses, or that a newer eco has written, with
     the reason: those snapshots may be good, and are not among `snapshots` either. `reading` are the keys of those that
     somebody reads just now, to restore or to verify them. Where there is no snapshot, `stray` names an object that
-    looks like part of one, if there is any.
+    looks like part of one, if there is any. `misnamed` is one that is nearly named as a backup of the original's.
     """
 
     snapshots: tuple[Snapshot, ...] = ()
@@ -336,6 +336,13 @@ class ArchiveView(Struct, frozen=True):
     unread: Mapping[str, str] = field(default_factory=dict)
     reading: frozenset[str] = frozenset()
     stray: str = ""
+    misnamed: str = ""
+
+    @property
+    def misnomer(self) -> str:
+        """The sentence that says what to do about that one; "" without any."""
+        rename = "if it is a backup, call it <name>_<revision in 16 digits 0-9a-f>_etcd.backup"
+        return self.misnamed and f"{self.misnamed} is not read: {rename}"
 
     def above(self, keys: Mapping[str, str]) -> dict[str, str]:
         """Those of `condemned` or `unread` that rank above the best snapshot by their names."""

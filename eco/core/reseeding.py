@@ -259,6 +259,7 @@ def revival(view: View, memory: Memory, policy: Policy) -> Step | None:
         mend += (
             f" ({archive.stray} is no whole snapshot: bring both files, named as they were)" if archive.stray else ""
         )
+        mend += f" ({archive.misnomer})" if archive.misnamed else ""
         orders = "`eco recover --accept-data-loss` begins an empty cluster, if no other is left"
         none = unusable(view, ordered(view)) or f"no snapshot of the earlier cluster in the store can be restored{mend}"
         return None if view.may_begin_empty else Hold(f"{none}; {orders}")

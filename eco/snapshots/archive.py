@@ -94,7 +94,9 @@ class Archive:
         newest = await self._newest()
         if newest and newest not in keys and await self._store.read(self._at(newest)) is not None:
             keys |= {newest, naming.beside(newest)}
-        originals = await self._store.originals()
+        alike = await self._store.originals()
+        originals = [(name, size) for name, size in alike if naming.is_original(name)]
+        misnamed = max((name for name, _ in alike if not naming.is_original(name)), default="")
         await self._learn(keys)
         there = keys | {name for name, _ in originals}
         self._condemned = {key: why for key, why in self._condemned.items() if key in there}
@@ -104,7 +106,8 @@ class Archive:
         unread = {key: str(fault) for key, fault in self._broken.items() if isinstance(fault, Refused | Newer)}
         broken = {key: str(fault) for key, fault in self._broken.items() if key not in unread}
         reading = frozenset(key for key, since in self._readers(keys).values() if self._now() - since < ORPHANED)
-        view = ArchiveView(tuple(good), {**broken, **self._condemned}, lived, unread=unread, reading=reading)
+        condemned = {**broken, **self._condemned}
+        view = ArchiveView(tuple(good), condemned, lived, unread=unread, reading=reading, misnamed=misnamed)
         if not good:
             return replace(view, stray=self._stray(keys))
         return replace(view, locked=await self._locked(good[-1]))

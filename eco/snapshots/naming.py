@@ -174,6 +174,11 @@ def about(cluster: str, generation: int, cluster_id: str, registry_id: str) -> b
     return "\n".join((cluster, str(generation), cluster_id, registry_id)).encode()
 
 
+def is_original(name: str) -> bool:
+    """Whether the original operator calls its backups so."""
+    return bool(_ORIGINAL.fullmatch(name))
+
+
 def original(name: str, size: int) -> Snapshot:
     """One of the original operator's backups, by its name, `<name>_<revision:016x>_etcd.backup`."""
     named = _ORIGINAL.fullmatch(name)

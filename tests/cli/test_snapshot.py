@@ -125,6 +125,15 @@ async def test_the_list_has_the_best_last_and_the_originals_flagged(eco: Eco, co
     assert re.fullmatch(r"0000000000000003-\d{8}t\d{6}z-n-late", rows[3][-1])
 
 
+async def test_the_list_tells_of_a_misnamed_backup_beside_the_others(eco: Eco, config: Path) -> None:
+    (config.parent / "store/n9_1234_etcd.backup").write_bytes(b"newer")
+
+    result = await eco("snapshot", "list", "--config", config)
+
+    assert (result.exit_code, "n9_1234" in result.stdout) == (0, False)
+    assert "passed over: n9_1234_etcd.backup is not read" in result.stderr
+
+
 async def test_on_eighty_columns_a_snapshot_is_one_line_with_its_whole_name(config: Path) -> None:
     view = await Archive(FileStore(config.parent / "store"), "test").look()
     shown = io.StringIO()

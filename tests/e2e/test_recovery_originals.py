@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import gzip
 import shutil
 import subprocess
 import sys
@@ -81,6 +82,24 @@ def stocked(fleet: Fleet, place: Path) -> Path:
     etcd.end()
     (backup,) = fleet.store.glob("*.backup")
     return backup
+
+
+def test_a_misnamed_backup_holds_the_birth_back_until_it_is_renamed(
+    new_fleet: Callable[..., Fleet], tmp_path: Path
+) -> None:
+    fleet = new_fleet("a")
+    backup = stocked(fleet, tmp_path)
+    packed = fleet.store / "plain_21_etcd.backup.gz"
+    packed.write_bytes(gzip.compress(backup.read_bytes()))
+    backup.unlink()
+
+    fleet.start()
+
+    fleet["a"].explains(f"{packed.name} is not read", 20)
+    assert fleet.charters() == []
+    packed.rename(backup)
+    fleet.healthy(BIRTH)
+    assert len(fleet["a"].etcd.everything("original/")) == 20
 
 
 def restoring(node: Node, *further: str) -> list[str]:

@@ -38,3 +38,4 @@ class SmallObjects:
     test_a_killed_uploader_leaves_nothing = None
     test_backups_of_the_original_operator_are_listed_and_downloaded = None
     test_backups_of_the_original_operator_are_never_touched = None
+    test_misnamed_backups_are_listed_too = None

@@ -32,6 +32,11 @@ async def test_an_empty_store_holds_no_snapshots(vault: Vault) -> None:
     assert await vault.archive.orphans() == ()
 
 
+async def test_a_misnamed_backup_is_named_and_is_no_snapshot(vault: Vault) -> None:
+    vault.store.objects["a_255_etcd.backup"] = b"backup"
+    assert await vault.archive.look() == ArchiveView(misnamed="a_255_etcd.backup")
+
+
 async def test_the_best_snapshot_is_the_last(vault: Vault) -> None:
     newest = put(vault.store, snapshot(5, generation=2, index=10))
     further = put(vault.store, snapshot(900, index=2000))

@@ -64,7 +64,7 @@ def _show(view: ArchiveView, now: datetime) -> None:
 
 
 def _passed_over(view: ArchiveView) -> None:
-    for because in sorted([*view.condemned.values(), *view.unread.values()]):
+    for because in sorted(filter(None, [*view.condemned.values(), *view.unread.values(), view.misnomer])):
         warn(f"eco: passed over: {printable(because)}")
 
 
