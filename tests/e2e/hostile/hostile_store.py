@@ -7,6 +7,7 @@ The mood is a YAML mapping, empty or absent when all is well:
     breaks: 1000        they break off after so many bytes
     denied: [create]    these calls are understood and denied (their names are those of `eco.ports.Store`)
     hidden: '\\.json$'   keys that match are in no listing; whoever knows them reads them
+    silent: 3           every call fails after so many seconds; a create that is under way is made, and fails, too
 
 Every upload and download is a line in the `calls` file when it begins and when it ends, so that a test can tell what
 went on at once; so is every part of a download that was taken.
@@ -50,8 +51,14 @@ class HostileStore:
 
     async def suffers(self, call: str) -> None:
         await asyncio.sleep(self.told("latency", 0))
+        await self.reached()
         if call in self.told("denied", ()):
             raise Refused(f"the store denies {call}: 403 Forbidden")
+
+    async def reached(self) -> None:
+        if seconds := self.told("silent", 0):
+            await asyncio.sleep(seconds)
+            raise Unavailable(f"the store gave no answer within {seconds} s")
 
     async def paced(self, parts: AsyncIterator[bytes]) -> AsyncGenerator[bytes]:
         """The parts, no faster than they are let pass, and no more of them."""
@@ -80,7 +87,9 @@ class HostileStore:
 
     async def create(self, key: str, data: bytes) -> bool:
         await self.suffers("create")
-        return await self.store.create(key, data)
+        created = await self.store.create(key, data)
+        await self.reached()
+        return created
 
     async def read(self, key: str) -> bytes | None:
         await self.suffers("read")
