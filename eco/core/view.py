@@ -667,9 +667,20 @@ class View:
     @property
     def dropped(self) -> tuple[Id, ...]:
         """The former voters, on record or still named by a peer, whose removal my data holds: it has all that they
-        were sent."""
+        were sent. Without the store it is all that were removed: who has the records holds them against those."""
         former = {voter.member_id for _, voter in self.former_since(self.generation)} | self.unrecorded
-        return tuple(i for i in self.disk.removed if i in former) if self.disk is not None else ()
+        return tuple(i for i in sorted(self._removals) if i in former or self.registry is None)
+
+    @property
+    def _removals(self) -> set[Id]:
+        """Whom my member knows to have been removed; not by force."""
+        if self.disk is None:
+            return set()
+        return {*self.disk.removed, *([self.my_id] if self.ended_as_removed else [])} - self.ousted
+
+    def _counts(self, members: Collection[Id]) -> bool:
+        """Whether one of these is in every voter set that may be in force."""
+        return bool(set(members).intersection(*({v.member_id for v in voters} for voters in self.voter_sets)))
 
     @property
     def expelled(self) -> bool:
@@ -693,9 +704,8 @@ class View:
         removed member knows are of the past, of which a store that was emptied tells nothing."""
         if self.disk is None or self.my_charter is None or self.generation != self.newest:
             return False
-        removed = {*self.disk.removed, *([self.my_id] if self.ended_as_removed else [])} - self.ousted
-        counted = removed.intersection(*({v.member_id for v in voters} for voters in self.voter_sets))
-        return bool(counted) or (self.my_id not in removed and not self._on_record >= set(self.my_voters))
+        removed = self._removals
+        return self._counts(removed) or (self.my_id not in removed and not self._on_record >= set(self.my_voters))
 
     @cached_property
     def _on_record(self) -> frozenset[Id]:
@@ -715,7 +725,9 @@ class View:
     @property
     def records_lag(self) -> bool:
         """Whether anybody's member knows of such a change."""
-        said = any(r.off_record and r.generation == self.newest for r in self.reports.values())
+        said = any(
+            r.off_record or self._counts(r.dropped) for r in self.reports.values() if r.generation == self.newest
+        )
         return self.off_record or said or bool(self.unrecorded)
 
     def _aside(self, voter: Voter) -> bool:

@@ -1607,7 +1607,7 @@ FOUND = (
     mutant(
         "found: the records are believed over a member's own removal",
         "eco/core/view.py",
-        "bool(counted) or (",
+        "self._counts(removed) or (",
         "(",
         "tests/sim/test_members_off_the_record.py::test_an_order_that_names_nobody_founds_nothing_from_a_voter_that_was_removed_by_hand",
     ),

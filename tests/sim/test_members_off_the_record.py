@@ -361,6 +361,35 @@ def test_the_log_of_a_voter_that_has_not_heard_of_its_removal_does_not_prove_tha
     told("abcd", story, loses=True)
 
 
+def test_who_has_heard_of_a_removal_by_hand_does_not_take_that_back_when_it_loses_the_store() -> None:
+    """The removed one has not applied it, and its log is as long, so that it is its turn. The other two serve."""
+
+    async def story(stage: Stage) -> None:
+        await stage.for_seconds(20)
+        cluster, (removed, behind, second) = serving(stage), followers(stage)
+        assert removed.volume.files is not None
+        assert behind.volume.files is not None
+        stage.store.cut |= {leader(stage).name, second.name}
+        stage.provider.desired = 3
+        await stage.for_seconds(15)
+        cluster.remove(removed.volume.files.member)
+        removed.lose_power()
+        cluster.apply_members(behind.volume.files)
+        stage.network.parts = {behind.name: 1, removed.name: 1}
+        await stage.for_seconds(LONG)
+        await order(stage, 2)
+        await stage.until(frozen(behind), WELL, "frozen")
+
+        stage.store.cut.add(behind.name)
+        removed.power_on()
+        await stage.for_seconds(LONG)
+
+        assert frozen(removed)(stage)
+        assert generations(stage) == [1]
+
+    told("abcd", story)
+
+
 def test_an_order_ends_the_wait_for_a_learner_that_was_being_taken_away() -> None:
     async def story(stage: Stage) -> None:
         learner = await lasting_learner(stage)
