@@ -527,6 +527,11 @@ class Disk(Struct, frozen=True):
     """The members that the database has removed: its etcd would tell them so, and they would end."""
     revision: int = 0
     """Of the database."""
+    promoting: tuple[Id, ...] = ()
+    """Whom the log makes a voter beyond what is applied; all of them once the data is frozen. Others may have applied
+    that, and elected and committed by it."""
+    removing: tuple[Id, ...] = ()
+    """Whom it removes so."""
 
     @property
     def stillborn(self) -> bool:
@@ -868,6 +873,10 @@ class Report(Struct, frozen=True):
     """Who votes, by its own etcd or data; nobody where it does not know."""
     off_record: bool = False
     """Its member knows of a change of voters that no roster tells of."""
+    promoting: tuple[Id, ...] = ()
+    """As `Disk.promoting`."""
+    removing: tuple[Id, ...] = ()
+    """As `Disk.removing`."""
 
 
 # ---------------------------------------------------------------- the whole

@@ -705,7 +705,13 @@ class View:
         if self.disk is None or self.my_charter is None or self.generation != self.newest:
             return False
         removed = self._removals
-        return self._counts(removed) or (self.my_id not in removed and not self._on_record >= set(self.my_voters))
+        counted = self._counts({*removed, *self.disk.removing})
+        return counted or (self.my_id not in removed and not self._on_record >= self._may_vote)
+
+    @property
+    def _may_vote(self) -> set[Id]:
+        """The voters by my member, applied or logged."""
+        return {*self.my_voters, *(self.disk.promoting if self.disk is not None else ())}
 
     @cached_property
     def _on_record(self) -> frozenset[Id]:
@@ -719,15 +725,14 @@ class View:
         """The voters that a member knows of, and no roster does. A peer that cannot ask the store names them, too."""
         voting = {v.member_id for voters in self.voter_sets for v in voters}
         ours = (r for r in self.reports.values() if r.generation == self.newest)
-        told = [member for r in ours if r.off_record or r.member_id in voting for member in r.voters]
-        return frozenset([*told, *(self.my_voters if self.off_record else ())]) - self._on_record
+        told = [member for r in ours if r.off_record or r.member_id in voting for member in (*r.voters, *r.promoting)]
+        return frozenset([*told, *(self._may_vote if self.off_record else ())]) - self._on_record
 
     @property
     def records_lag(self) -> bool:
         """Whether anybody's member knows of such a change."""
-        said = any(
-            r.off_record or self._counts(r.dropped) for r in self.reports.values() if r.generation == self.newest
-        )
+        ours = (r for r in self.reports.values() if r.generation == self.newest)
+        said = any(r.off_record or self._counts((*r.dropped, *r.removing)) for r in ours)
         return self.off_record or said or bool(self.unrecorded)
 
     def _aside(self, voter: Voter) -> bool:

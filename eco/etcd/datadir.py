@@ -173,6 +173,8 @@ class EtcdDirectory:
             restored=self._restored(stamp),
             committed=found.committed,
             removed=found.removed,
+            promoting=tuple(c.member for c in found.changing if not c.removes),
+            removing=tuple(c.member for c in found.changing if c.removes),
             revision=found.revision,
             blank=data is Data.ABSENT and not running and self._holdings.is_blank(),
         )

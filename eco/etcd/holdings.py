@@ -41,7 +41,8 @@ _AT_FIRST = re.compile(r"snap/(db|tmp\d+)|wal/(0{16}-0{16}\.wal|[01]\.tmp)")
 
 class Findings(Struct, frozen=True):
     """What the files said when they were as in `state`. `peer_urls` are the voters', by member id. `committed` is the
-    last raft index of which log or database know that."""
+    last raft index of which log or database know that. `changing` is what was asked for and logged, and is neither
+    applied nor replaced."""
 
     state: object = None
     log: wal.Log = field(default_factory=wal.Log)
@@ -49,6 +50,7 @@ class Findings(Struct, frozen=True):
     committed: int = 0
     removed: tuple[Id, ...] = ()
     revision: int = 0
+    changing: tuple[wal.Change, ...] = ()
 
 
 class Holdings:
@@ -99,7 +101,7 @@ class Holdings:
         """
         directory = self._path / "wal"
         if running:
-            found = replace(self._found, log=replace(self._found.log, damage=""))
+            found = replace(self._found, log=replace(self._found.log, damage=""), changing=())
             return (Data.PRESENT if self.is_there() else Data.ABSENT), found
         with explained(directory):
             segments = wal.segments_if_any(directory)
@@ -150,9 +152,11 @@ class Holdings:
         log = salvage.reaching(self._path / "wal", log, read)
         # A restore leaves raft's configuration as it was: it names none of the members then.
         voters = [m for m in read.members if m.id in read.voters] or [m for m in read.members if not m.is_learner]
-        removed = (*read.removed, *(member for index, member in log.ousted if index > read.consistent_index))
+        unapplied = [c for c in log.changes if c.index > read.consistent_index]
+        removed = (*read.removed, *(c.member for c in unapplied if c.removes and not c.asked))
         peer_urls = {m.id: m.peer_urls for m in voters if m.peer_urls and m.id not in removed}
-        return Findings(state, log, peer_urls, max(log.commit, read.consistent_index), removed, read.revision)
+        changing = tuple(c for c in unapplied if c.asked and wal.term_at(self._path / "wal", c.index) == c.term)
+        return Findings(state, log, peer_urls, max(log.commit, read.consistent_index), removed, read.revision, changing)
 
     def _with_sent(self, found: Findings) -> Findings:
         """A recovery can use a database that a leader has sent, although the log does not tell of it yet."""

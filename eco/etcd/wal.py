@@ -57,9 +57,9 @@ _FRAME = re.compile(rb"\x08(?<=\0\0\0[\x00\x81-\x87]\x08)[\x01-\x05]\x10")
 """What may be the beginning of a record, behind its length. With a fixed byte first, zeros are passed quickly."""
 _CHANGE = b"\x08\x01"
 _VARINT = rb"[\x80-\xff]*[\x00-\x7f]"
-_OUSTING = re.compile(rb"\x08\x01(?:[\x10\x18]%b){2}\x22.(?:\x08\x00)?\x10\x01\x18" % _VARINT, re.DOTALL)
-"""An entry that changes the members; and one that removes a member, up to its id, although no request has asked for it:
-only `--force-new-cluster` writes such (`CreateConfigChangeEnts` in server/storage/util.go)."""
+_BEFORE_CHANGE = re.compile(rb"\x08\x01(?:[\x10\x18]%b){2}\x22%b" % (_VARINT, _VARINT))
+"""How an entry begins that changes the members; and all of it up to its ConfChange {1: request, 2: type, 3: member}."""
+_ADD_NODE, _REMOVE_NODE = range(2)
 _MISTYPED = {
     ENTRY: re.compile(rb"\x08(?!\x00)%b(?:[\x10\x18]%b){0,2}\Z" % (_VARINT, _VARINT)),
     STATE: re.compile(rb"(?:\x08\x00)?\x10[^\x00]|\x08\x01(?:[\x10\x18]%b){2}\x22" % _VARINT),
@@ -83,6 +83,17 @@ _MORE = 0x80
 _U64 = (1 << 64) - 1
 
 
+class Change(msgspec.Struct, frozen=True):
+    """An entry that makes a member a voter, and no founder, or removes one. What no request has `asked` for is a
+    removal by `--force-new-cluster` (`CreateConfigChangeEnts` in server/storage/util.go)."""
+
+    term: int
+    index: int
+    member: Id
+    removes: bool
+    asked: bool
+
+
 class Log(msgspec.Struct, frozen=True):
     """What the records that were read say. Everything is "" or 0 that they do not tell.
 
@@ -90,8 +101,8 @@ class Log(msgspec.Struct, frozen=True):
     and `commit` are the last HardState's; the commit index is written lazily and may lag.
     `snapshot_term` and `snapshot_index` are the last snapshot mark's. `torn`: a last write was
     cut short and is not counted, as etcd will not count it either. `damage` says what is wrong,
-    "" when nothing is; then the other values are those up to the damage. `ousted` are the
-    members that `--force-new-cluster` has removed, each behind the index of that entry.
+    "" when nothing is; then the other values are those up to the damage. Among the `changes`
+    are those that a later leader has replaced.
     """
 
     member_id: Id = ""
@@ -105,7 +116,7 @@ class Log(msgspec.Struct, frozen=True):
     snapshot_index: int = 0
     torn: bool = False
     damage: str = ""
-    ousted: tuple[tuple[int, Id], ...] = ()
+    changes: tuple[Change, ...] = ()
 
 
 def segments(directory: Path, *, since: int = 0) -> tuple[Path, ...]:
@@ -348,7 +359,7 @@ class _Reading:
         self.metadata = b""
         self.state = b""
         self.entry = b""
-        self.ousted: list[tuple[int, Id]] = []
+        self.changes: list[Change] = []
         self.marks: list[bytes] = []
         """Those since the entry `before_mark`."""
         self.before_mark = b""
@@ -410,7 +421,7 @@ class _Reading:
             if kind == ENTRY:
                 self.entry = data
                 if data.startswith(_CHANGE):
-                    self.ousted += _ousted(data)
+                    self.changes += _change(data)
             elif kind == STATE:
                 self.state = data
             elif kind != CRC:
@@ -452,14 +463,16 @@ class _Reading:
             snapshot_index=mark_index,
             torn=self.torn,
             damage=self.damage,
-            ousted=tuple(self.ousted),
+            changes=tuple(self.changes),
         )
 
 
-def _ousted(entry: bytes) -> list[tuple[int, Id]]:
-    with suppress(IndexError):
-        if head := _OUSTING.match(entry):
-            return [(position(entry)[1], hexed(_varint(entry, head.end())[0]))]
+def _change(entry: bytes) -> list[Change]:
+    """The change of voters that this entry is, if any."""
+    if head := _BEFORE_CHANGE.match(entry):
+        request, kind, member = _numbers(entry[head.end() :], 3)
+        if member and (kind == _REMOVE_NODE or (kind == _ADD_NODE and request)):
+            return [Change(*position(entry), hexed(member), removes=kind == _REMOVE_NODE, asked=request > 0)]
     return []
 
 

@@ -313,6 +313,7 @@ def files_at(volume: Volume, place: str) -> Files | None:
 
 def _read(files: Files, stamp: Stamp) -> Disk:
     term, index = files.log.rank if files.log is not None else (0, 0)
+    promoted, removed = (files.log.promoted, files.log.removed) if files.log is not None else ((), ())
     return Disk(
         stamp,
         Data.PRESENT,
@@ -323,6 +324,8 @@ def _read(files: Files, stamp: Stamp) -> Disk:
         peer_urls=dict(files.voters),
         committed=files.applied.index if files.applied is not None else 0,
         removed=files.removed,
+        promoting=tuple(i for i in promoted if i not in files.voters and i not in files.removed),
+        removing=tuple(i for i in removed if i not in files.removed),
     )
 
 

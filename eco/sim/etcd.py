@@ -57,6 +57,8 @@ class Entry:
     """What the snapshot below this first entry holds."""
     removed: tuple[Id, ...] = ()
     """The members that this log has removed."""
+    promoted: tuple[Id, ...] = ()
+    """Those that it has made voters."""
 
     @property
     def rank(self) -> tuple[int, int]:
@@ -71,9 +73,10 @@ class Entry:
             entry = entry.before
         return entry
 
-    def then(self, term: int, write: int = 0, removes: tuple[Id, ...] = ()) -> Entry:
+    def then(self, term: int, write: int = 0, removes: tuple[Id, ...] = (), promotes: tuple[Id, ...] = ()) -> Entry:
         """This log, and one entry more."""
-        return Entry(self, term, self.index + 1, write, self.revision + (write > 0), removed=self.removed + removes)
+        removed, promoted = self.removed + removes, self.promoted + promotes
+        return Entry(self, term, self.index + 1, write, self.revision + (write > 0), removed=removed, promoted=promoted)
 
     def holds(self, other: Entry) -> bool:
         """Whether the other log is a beginning of this one."""
@@ -451,7 +454,7 @@ class Cluster:
         log = process.files.log if process is not None else None
         if lead is None or lead.files.log is None or log is None or log.index < 0.9 * lead.files.log.index:
             raise Refused("etcdserver: can only promote a learner member which is in sync with leader")
-        self._change(lambda: self.members.update({member: replace(one, is_learner=False)}))
+        self._change(lambda: self.members.update({member: replace(one, is_learner=False)}), promotes=(member,))
 
     def remove(self, member: Id) -> None:
         """As etcd does, or refuses to."""
@@ -464,7 +467,7 @@ class Cluster:
             there = [i for i in rest if lead is not None and self.linked(lead, i)]
             if len(there) < majority(len(rest)):
                 raise Refused("etcdserver: re-configuration failed due to not enough started members")
-        self._change(lambda: self._drop(member), member)
+        self._change(lambda: self._drop(member), removes=(member,))
 
     def _drop(self, member: Id) -> None:
         del self.members[member]
@@ -496,23 +499,23 @@ class Cluster:
         lead = self.leads()
         return lead is not None and any(_holds(lead, entry) for entry in self.proposed)
 
-    def _change(self, make: Callable[[], None], *removed: Id) -> None:
+    def _change(self, make: Callable[[], None], removes: tuple[Id, ...] = (), promotes: tuple[Id, ...] = ()) -> None:
         """Raft drops a change while another is under way (raft.go, pendingConfIndex), and nobody is told."""
         if self.changing():
             return
-        self._agree(*removed)
+        self._agree(removes, promotes)
         lead = self.leads()
         if self.defers and lead is not None and lead.files.log is not None and lead.files.log is not self.committed:
             self.proposed[lead.files.log] = make
         else:
             make()
 
-    def _agree(self, *removed: Id) -> None:
+    def _agree(self, removes: tuple[Id, ...] = (), promotes: tuple[Id, ...] = ()) -> None:
         """A change of members is an entry: once it is made, a majority of those before it holds all that was before."""
         lead = self.leads()
         if lead is None or lead.files.log is None:
             return
-        log = lead.files.log = lead.files.log.then(self.term, removes=removed)
+        log = lead.files.log = lead.files.log.then(self.term, removes=removes, promotes=promotes)
         for i in self.members:
             process = self.up(i)
             if process is not None and process is not lead and self.linked(lead, i) and process.files.log is not None:

@@ -319,6 +319,8 @@ def _report(o: Observation, d: Decision, holding: Holding, *, volume: str, waiti
         expelled=view.expelled,
         off_record=view.off_record,
         voters=view.my_voters,
+        promoting=view.disk.promoting if view.disk else (),
+        removing=view.disk.removing if view.disk else (),
     )
 
 

@@ -4,8 +4,10 @@ from typing import TYPE_CHECKING
 
 from eco.core.model import DATABASE
 from eco.etcd.client import EtcdClient
+from eco.etcd.datadir import EtcdDirectory
 from eco.etcd.holdings import Holdings
-from tests.etcd.servers import founders, serving
+from tests.etcd.servers import Server, founders, serving, until
+from tests.etcd.test_client import accepted
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -34,3 +36,39 @@ async def test_whom_a_forced_log_has_removed_is_known_before_its_database_has_ap
 
     assert (before.removed, set(before.peer_urls)) == ((), {mine, *theirs})
     assert [(set(found.removed), set(found.peer_urls)) for found in after] == [(set(theirs), {mine})] * 2
+
+
+async def test_changes_of_voters_are_known_from_the_log_until_the_database_has_applied_them(
+    each_etcd: Binaries, addresses: Addresses, tmp_path: Path
+) -> None:
+    (a,), at = (
+        founders(each_etcd.etcd, addresses.several(1), tmp_path, ["--strict-reconfig-check=false"]),
+        addresses.fresh(),
+    )
+    member = a.directory / "member"
+    async with serving([a], client := EtcdClient()):
+        assert a.process is not None
+        a.process.terminate()
+        a.ended(20)
+    database = (member / DATABASE).read_bytes()
+    b = Server(each_etcd.etcd, "b", at, tmp_path / "b", f"{a.founding},b={at.peer_url}", "existing")
+    async with serving([a], client := EtcdClient()):
+        stray, _ = await client.add_learner(a.urls, addresses.fresh().peer_url)
+        await client.remove(a.urls, stray)
+        added, _ = await client.add_learner(a.urls, at.peer_url)
+        try:
+            b.start()
+            await until(lambda: accepted(client.promote(a.urls, added)), 15, "promoted")
+        finally:
+            b.kill()
+        a.process.terminate()
+        a.ended(20)
+    _, applied = Holdings(member).look(running=False, whole=True)
+    (member / DATABASE).write_bytes(database)
+
+    _, logged = Holdings(member).look(running=False, whole=True)
+
+    assert applied.changing == ()
+    assert [(change.member, change.removes) for change in logged.changing] == [(stray, True), (added, False)]
+    disk = EtcdDirectory(a.directory).look(running=False)
+    assert (disk.promoting, disk.removed) == ((added,), ())

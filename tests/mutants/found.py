@@ -1607,8 +1607,8 @@ FOUND = (
     mutant(
         "found: the records are believed over a member's own removal",
         "eco/core/view.py",
-        "self._counts(removed) or (",
-        "(",
+        "return counted or (",
+        "return (",
         "tests/sim/test_members_off_the_record.py::test_an_order_that_names_nobody_founds_nothing_from_a_voter_that_was_removed_by_hand",
     ),
     mutant(
@@ -1701,5 +1701,33 @@ FOUND = (
         "number = min(losses,",
         "number = max(losses,",
         "tests/sim/test_traces_of_recoveries.py::test_the_loss_of_a_recovery_is_not_hidden_by_that_of_the_next",
+    ),
+    mutant(
+        "found: a logged promotion is none",
+        "eco/core/view.py",
+        "*(self.disk.promoting if self.disk is not None else ())",
+        "",
+        "tests/sim/test_members_off_the_record.py::test_a_promotion_by_hand_is_heeded_where_the_survivor_has_logged_it_and_not_applied_it",
+    ),
+    mutant(
+        "found: a peer's logged removal is none",
+        "eco/core/view.py",
+        "or self._counts((*r.dropped, *r.removing))",
+        "or self._counts(r.dropped)",
+        "tests/core/test_lagging_records.py::test_the_records_lag_where_a_peers_data_changes_the_voters",
+    ),
+    mutant(
+        "found: without the store nobody was removed",
+        "eco/core/view.py",
+        "if i in former or self.registry is None",
+        "if i in former",
+        "tests/core/test_lagging_records.py::test_without_the_store_every_removal_is_told",
+    ),
+    mutant(
+        "found: a logged removal is none",
+        "eco/core/view.py",
+        "{*removed, *self.disk.removing}",
+        "removed",
+        "tests/sim/test_members_off_the_record.py::test_a_removal_by_hand_is_heeded_where_the_survivors_have_logged_it_and_not_applied_it",
     ),
 )

@@ -121,6 +121,34 @@ def test_a_learner_that_was_promoted_by_hand_while_no_roster_could_be_written_is
     told(names, story)
 
 
+def test_a_promotion_by_hand_is_heeded_where_the_survivor_has_logged_it_and_not_applied_it() -> None:
+    """It took the survivor's entry to commit that; from then on the leader and the new voter were a quorum."""
+
+    async def story(stage: Stage) -> None:
+        await stage.for_seconds(20)
+        cluster, first, (behind,) = serving(stage), leader(stage), followers(stage)
+        learner = await lasting_learner(stage)
+        await stage.for_seconds(10)
+        (member,) = set(cluster.members) - set(cluster.voters())
+        cluster.promote(member)
+        isolate(stage, behind.name)
+        await stage.for_seconds(12)
+        await stage.until(lambda _: holds(learner, cluster.committed), WELL, "in step", every=INSTANT)
+        assert behind.volume.files is not None
+        assert member not in behind.volume.files.voters
+
+        learner.lose_power()
+        destroy(stage, first.name)
+        stage.network.heal()
+        stage.store.recover()
+        stage.later(400, learner.power_on)
+
+        await stage.until(founded(2), WELL, "recovered")
+        assert stage.judge.charters[2].by == learner.name
+
+    told("ab", story)
+
+
 @pytest.mark.parametrize("returns", [True, False])
 def test_a_voter_on_no_record_whose_volume_is_late_is_awaited_until_given_up(*, returns: bool) -> None:
     async def story(stage: Stage) -> None:
@@ -359,6 +387,35 @@ def test_the_log_of_a_voter_that_has_not_heard_of_its_removal_does_not_prove_tha
         assert stage.judge.charters[2].loss is not None
 
     told("abcd", story, loses=True)
+
+
+def test_a_removal_by_hand_is_heeded_where_the_survivors_have_logged_it_and_not_applied_it() -> None:
+    """By the records two logs of four prove that nothing is missing; but the other two serve, as a quorum of three."""
+
+    async def story(stage: Stage) -> None:
+        await stage.for_seconds(20)
+        cluster, (*two, second) = serving(stage), followers(stage)
+        removed, behind = sorted(two, key=lambda machine: machine.name)
+        assert removed.volume.files is not None
+        assert behind.volume.files is not None
+        stage.store.cut |= {leader(stage).name, second.name}
+        stage.provider.desired = 3
+        await stage.for_seconds(15)
+        removed.lose_power()
+        cluster.remove(removed.volume.files.member)
+        stage.network.parts = {behind.name: 1, removed.name: 1}
+        await stage.for_seconds(LONG)
+        await order(stage, 2)
+        await stage.until(frozen(behind), WELL, "frozen")
+        assert not behind.volume.files.removed
+
+        removed.power_on()
+        await stage.for_seconds(LONG)
+
+        assert frozen(removed)(stage)
+        assert generations(stage) == [1]
+
+    told("abcd", story)
 
 
 def test_who_has_heard_of_a_removal_by_hand_does_not_take_that_back_when_it_loses_the_store() -> None:
