@@ -305,12 +305,13 @@ def _read_at(path: Path, offset: int) -> bytes:
 
 
 def _originals(root: Path) -> tuple[tuple[str, int], ...]:
-    try:
-        with os.scandir(root) as entries:
-            found = [entry for entry in entries if is_like_original(entry.name) and entry.is_file()]
-            return tuple(sorted((entry.name, entry.stat().st_size) for entry in found))
-    except FileNotFoundError:
-        return ()
+    found = []
+    with contextlib.suppress(FileNotFoundError), os.scandir(root) as entries:
+        for entry in entries:
+            with contextlib.suppress(FileNotFoundError):  # the original writes under such a name, too, and renames it
+                if is_like_original(entry.name) and entry.is_file():
+                    found.append((entry.name, entry.stat().st_size))
+    return tuple(sorted(found))
 
 
 def _doubt(root: Path, system: Path) -> str:

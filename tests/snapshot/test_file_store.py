@@ -179,6 +179,24 @@ async def test_backups_of_the_original_operator_are_seen_at_the_root_alone(root:
     assert await store.originals() == (("node-1_00000000000000ff_etcd.backup", 0),)
 
 
+async def test_a_backup_that_the_original_operator_finishes_just_now_hides_no_other(root: Path) -> None:
+    store, older, newer = FileStore(root), "a_0000000000000001_etcd.backup", "a_0000000000000002_etcd.backup"
+    touch(root / older)
+
+    def save() -> None:
+        for number in range(3000):
+            touch(root / f"{newer}{number}")
+            (root / f"{newer}{number}").rename(root / newer)
+
+    saving = asyncio.create_task(asyncio.to_thread(save))
+    missed = 0
+    while not saving.done():
+        missed += (older, 0) not in await store.originals()
+
+    await saving
+    assert missed == 0
+
+
 async def test_looking_creates_nothing(root: Path) -> None:
     store = FileStore(root)
     assert await store.list("") == ()
