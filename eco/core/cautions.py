@@ -68,7 +68,7 @@ def _orders(view: View, told: Cautions) -> dict[str, bool]:
 def _served(view: View) -> bool:
     """Without the registry no other cluster is looked at than that of my data: of a newer one its agents tell."""
     newer = (r for r in view.reports.values() if r.registry_id == view.my_registry and r.generation > view.generation)
-    return view.quorum_seen or (view.registry is None and any(r.serving for r in newer))
+    return view.quorum_seen or view.shut_out != "" or (view.registry is None and any(r.serving for r in newer))
 
 
 def _rival(view: View, told: Cautions) -> str:

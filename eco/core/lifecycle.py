@@ -257,6 +257,11 @@ def _newborn(view: View, memory: Memory, policy: Policy, _because: str) -> Step:
     return mine or reseeding.revival(view, memory, policy) or seeding.birth(view, memory, policy)
 
 
+def _blind(view: View, _memory: Memory, _policy: Policy, because: str) -> Step:
+    # Where all are shut out no agent knows that it leads: each sees to it that no order outlives its outage.
+    return (reseeding.void(view) if view.shut_out and view.my_charter else None) or Hold(because)
+
+
 def _wait(view: View, memory: Memory, policy: Policy, because: str) -> Step:
     mine = upkeep.hand_over(view, memory, policy) or reseeding.tidy(view) or _renewed(view, policy)
     return mine or reseeding.give_back(view) or reseeding.ahead(view, memory, policy) or Hold(because)
@@ -419,7 +424,7 @@ TABLE: tuple[Row, ...] = (
         (Release, Burn, Restore, Found),
         "registry, provider, peers",
     ),
-    Row(Situation.BLIND, situation.blind, _hold, "holds, and names what it cannot see", (), "nothing"),
+    Row(Situation.BLIND, situation.blind, _blind, "holds, and names what it cannot see", (Burn,), "nothing"),
     Row(
         Situation.WAITING_FOR_QUORUM,
         situation.waiting_for_quorum,

@@ -54,7 +54,7 @@ def remember(view: View, memory: Memory, policy: Policy) -> Memory:
         unserved_since=_since(
             memory.unserved_since, view.o.now, so=isinstance(view.o.process, Running) and not view.serving
         ),
-        leaderless_since=_since(memory.leaderless_since, view.o.now, so=not view.quorum_seen),
+        leaderless_since=_since(memory.leaderless_since, view.o.now, so=not (view.quorum_seen or view.shut_out)),
         unwatched=_unwatched(view, memory),
         mute_since=_since(memory.mute_since, view.o.now, so=_is_mute(view)),
         watched_since=view.o.now if _has_moved(memory.alive, alive) else _watched_since(view, memory),

@@ -21,7 +21,6 @@ from eco.core.claims import electing, obstacle_to_claim, obstacle_to_source, unr
 from eco.core.instants import instant
 from eco.core.model import (
     MEMBER,
-    SHUT_OUT,
     Data,
     DataSet,
     Disk,
@@ -76,16 +75,9 @@ def due(view: View, memory: Memory, policy: Policy) -> str:
     charter = view.charter
     if view.registry is None or charter is None or view.quorum_seen or charter.number < view.newest:
         return ""
-    if electing(view, memory, policy) or shut_out(view):
+    if electing(view, memory, policy):
         return ""
     return breach(view) or ("an operator asked for a recovery" if view.orders else "")
-
-
-def shut_out(view: View) -> str:
-    """The sentence that says that my etcd serves, and tells me nothing else; "" when it is not so."""
-    mine = view.o.mine
-    because = mine.because if isinstance(mine, Unknown) else ""
-    return f"my etcd tells me nothing: {because}" if because.startswith(SHUT_OUT) else ""
 
 
 # ---------------------------------------------------------------- the steps

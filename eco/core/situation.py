@@ -379,7 +379,7 @@ def newborn(view: View, _memory: Memory, _policy: Policy) -> str:
 def blind(view: View, _memory: Memory, _policy: Policy) -> str:
     """Facts that the next decision needs are unknown, or my volume is not the expected one."""
     if isinstance(view.o.process, Running):
-        return recovery.shut_out(view)
+        return view.shut_out
     if isinstance(view.o.disk, Unknown):
         return f"my data directory: {view.o.disk.because}"
     disk = view.disk or view.o.disk.value

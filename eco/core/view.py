@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING
 from msgspec.structs import replace
 
 from eco.core.model import (
+    SHUT_OUT,
     ArchiveView,
     Charter,
     Cluster,
@@ -1160,6 +1161,12 @@ class View:
     def quorum_seen(self) -> bool:
         """A linearizable read worked at this look, here or at a peer."""
         return self.serving or (self.theirs is not None and self.theirs.readable)
+
+    @property
+    def shut_out(self) -> str:
+        """The sentence that says that my etcd serves, and tells me nothing else; "" when it is not so."""
+        because = "" if isinstance(self.o.mine, Known) else self.o.mine.because
+        return f"my etcd tells me nothing: {because}" if because.startswith(SHUT_OUT) else ""
 
     @cached_property
     def voters(self) -> tuple[Member, ...]:

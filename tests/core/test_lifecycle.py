@@ -12,10 +12,10 @@ from eco.core.decision import Cautions, Memory, Situation
 from eco.core.drawing import BEGINNINGS, BY_OTHERS, LEADS, End, document
 from eco.core.lifecycle import TABLE
 from eco.core.membership import REJOIN
-from eco.core.model import ArchiveView, Group, Instance, Join, Observation, Origin, Running, Setup, Upkeep
+from eco.core.model import SHUT_OUT, ArchiveView, Group, Instance, Join, Observation, Origin, Running, Setup, Upkeep
 from eco.core.policy import Policy
 from eco.core.setback import unborn as unborn_since
-from eco.core.sight import Known
+from eco.core.sight import Known, Unknown
 from eco.core.steps import AddSelf, Found, Freeze, Hold, Release, Restart, SetAside, Start, Step, Stop, Swap
 from eco.core.tick import tick
 from eco.core.view import View
@@ -253,6 +253,7 @@ def test_every_step_of_the_table_is_taken_in_some_world() -> None:
     seen = Memory(cautions=Cautions(orders={"n": True}), leaderless_since=0.0, looked=NOW)
     orders = (ordered(bystander()), ordered(bereft()), ordered(bereft(), accept_data_loss=True))
     taken |= {(outlived.situation, type(outlived.step)) for outlived in (tick(seen, o, POLICY) for o in orders)}
+    taken |= {settled(replace(ordered(broken()), mine=Unknown(SHUT_OUT)))}
     assert declared <= taken
 
 

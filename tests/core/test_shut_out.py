@@ -3,11 +3,14 @@
 from __future__ import annotations
 
 import pytest
+from msgspec.structs import replace
 
 from eco.core.decision import Situation
 from eco.core.model import SHUT_OUT, Holding, Order, Running
 from eco.core.sight import Unknown
-from tests.core.scenes import mine, says, scene, settled
+from eco.core.steps import Burn
+from eco.core.tick import tick
+from tests.core.scenes import POLICY, mine, nothing, says, scene, settled
 
 
 @pytest.mark.parametrize(
@@ -20,3 +23,22 @@ def test_an_order_stops_it_only_where_no_quorum_confirms_the_read(because: str, 
     decision = settled(scene(mine(), peers, orders=(order,), process=Running(1, 0.0), mine=Unknown(because)))
 
     assert decision.situation is situation
+
+
+def test_an_order_ends_with_its_outage_all_the_same() -> None:
+    order = Order(2, 1, "n", "a person", "", lost=(("b", "ib"), ("c", "ic")), alive=1)
+    o = scene(mine(), {"b": None, "c": None}, orders=(order,), process=Running(1, 0.0), mine=Unknown(SHUT_OUT))
+
+    step = settled(o).step
+
+    assert isinstance(step, Burn)
+    assert step.number == order.number
+
+
+def test_an_outage_begins_with_the_first_read_that_fails() -> None:
+    served = scene(mine(), {name: nothing(name) for name in "bc"}, process=Running(1, 0.0), mine=Unknown(SHUT_OUT))
+    slow = replace(served, now=served.now + 1, mine=Unknown("no answer within 2 s"))
+
+    decision = tick(settled(served).memory, slow, POLICY)
+
+    assert decision.situation is Situation.WAITING_FOR_QUORUM

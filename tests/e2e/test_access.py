@@ -174,6 +174,8 @@ def test_no_recovery_is_ordered_while_a_quorum_serves_that_has_shut_the_agents_o
     assert (refusal.returncode, orders(fleet)) == (1, []), refusal.stdout + fleet.picture()
     assert "generation 1 serves, through a, b and c" in refusal.stderr
     assert all("root-password" in node.shows("BLIND", 10) for node in nodes)
+    a.ask("recover", {"number": 2})
+    eventually(lambda: [one["verdict"] for one in fleet.charters()] == ["founds", "burns"], 30, "the order is void")
     assert [node.etcd_pid() for node in nodes] == etcds
 
     power_off([b, c])
