@@ -7,6 +7,7 @@ parses and explains its own settings. The trivial implementation of each stands 
 
 from __future__ import annotations
 
+import re
 from typing import TYPE_CHECKING, Any, ClassVar, Protocol, runtime_checkable
 
 if TYPE_CHECKING:
@@ -38,6 +39,9 @@ if TYPE_CHECKING:
         Voter,
     )
     from eco.errors import Problem
+
+ORIGINAL = re.compile(r"[^/]+_([0-9a-f]{16})_etcd\.backup")
+"""What the original operator calls a backup: a node's name, and the revision."""
 
 
 class Provider(Protocol):

@@ -43,6 +43,7 @@ from msgspec import Struct
 
 from eco.core.model import Group, Instance
 from eco.errors import Bug, Corrupt, Problem, Unavailable
+from eco.ports import ORIGINAL
 
 if TYPE_CHECKING:
     from collections.abc import AsyncGenerator, AsyncIterator, Callable, Iterable, Iterator, Mapping, Sequence
@@ -70,7 +71,6 @@ BIG = 128 << 20
 SLOWEST_PACE = 3600.0
 _CHUNK = 1 << 16
 
-_ORIGINAL = re.compile(r"[^/]+_([0-9a-f]{16})_etcd\.backup")
 _KEY = re.compile(r"[a-z0-9_=-][a-z0-9._=-]*(/[a-z0-9_=-][a-z0-9._=-]*)*")
 
 
@@ -141,7 +141,7 @@ class MemoryStore:
 
     async def download(self, key: str) -> AsyncGenerator[bytes]:
         """As `Store.download`, 64 KiB at a time."""
-        if not _ORIGINAL.fullmatch(key):
+        if not ORIGINAL.fullmatch(key):
             _check(key)
         for at in itertools.count(0, _CHUNK):
             await self._answer()
@@ -173,7 +173,7 @@ class MemoryStore:
 
 
 def _check(key: str) -> None:
-    if not _KEY.fullmatch(key) or _ORIGINAL.fullmatch(key):
+    if not _KEY.fullmatch(key) or ORIGINAL.fullmatch(key):
         raise Bug(f"not a key of the store: {key!r}")
 
 

@@ -5,10 +5,10 @@ from __future__ import annotations
 import re
 
 from eco.errors import Bug
+from eco.ports import ORIGINAL
 
 _PART = r"[a-z0-9_=-][a-z0-9._=-]{0,199}"
 _KEY = re.compile(rf"{_PART}(/{_PART})*")
-_ORIGINAL = re.compile(r"[^/]+_[0-9a-f]{16}_etcd\.backup")
 
 
 def named(key: str) -> str:
@@ -32,7 +32,7 @@ def is_key(name: str) -> bool:
 
 def is_original(name: str) -> bool:
     """Whether the original operator calls its backups so."""
-    return bool(_ORIGINAL.fullmatch(name)) and name.isprintable()
+    return bool(ORIGINAL.fullmatch(name)) and name.isprintable()
 
 
 def is_like_original(name: str) -> bool:

@@ -28,6 +28,7 @@ from msgspec.structs import replace
 from eco.core.model import ArchiveView, Seal, Snapshot
 from eco.errors import Bug, Corrupt, Refused, Unavailable
 from eco.formats import Newer, dump, parse
+from eco.ports import ORIGINAL
 from eco.registry import BACKUP
 from eco.snapshots import naming, reading, sealing
 from eco.snapshots.keys import KeyFiles
@@ -95,8 +96,8 @@ class Archive:
         if newest and newest not in keys and await self._store.read(self._at(newest)) is not None:
             keys |= {newest, naming.beside(newest)}
         alike = await self._store.originals()
-        originals = [(name, size) for name, size in alike if naming.is_original(name)]
-        misnamed = max((name for name, _ in alike if not naming.is_original(name)), default="")
+        originals = [(name, size) for name, size in alike if ORIGINAL.fullmatch(name)]
+        misnamed = max((name for name, _ in alike if not ORIGINAL.fullmatch(name)), default="")
         await self._learn(keys)
         there = keys | {name for name, _ in originals}
         self._condemned = {key: why for key, why in self._condemned.items() if key in there}

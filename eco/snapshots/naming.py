@@ -22,6 +22,7 @@ from msgspec.structs import asdict
 from eco.core.model import Seal, Snapshot
 from eco.errors import Corrupt
 from eco.formats import VERSION, dump, parse
+from eco.ports import ORIGINAL
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
@@ -32,7 +33,6 @@ NEWEST = f"{FOLDER}newest.json"
 _DATA, _MANIFEST = ".db.zst", ".json"
 _NAME = re.compile(r"snapshots/[0-9]{8}/[0-9a-f]{16}-([0-9]{8}t[0-9]{6}z)-[a-z0-9._=-]{1,63}(\.db\.zst|\.json)")
 _READER = re.compile(r"(snapshots/[0-9]{8}/[0-9a-f]{16}-[^/]+)\.reader-([0-9]{8}t[0-9]{6}z)-[0-9a-f]{8}")
-_ORIGINAL = re.compile(r".+_([0-9a-f]{16})_etcd\.backup", re.DOTALL)
 _TIME = "%Y%m%dt%H%M%Sz"
 _HASH = re.compile(r"[0-9a-f]{64}")
 _HASH_SIZE, _SECTOR = 32, 512
@@ -174,14 +174,9 @@ def about(cluster: str, generation: int, cluster_id: str, registry_id: str) -> b
     return "\n".join((cluster, str(generation), cluster_id, registry_id)).encode()
 
 
-def is_original(name: str) -> bool:
-    """Whether the original operator calls its backups so."""
-    return bool(_ORIGINAL.fullmatch(name))
-
-
 def original(name: str, size: int) -> Snapshot:
     """One of the original operator's backups, by its name, `<name>_<revision:016x>_etcd.backup`."""
-    named = _ORIGINAL.fullmatch(name)
+    named = ORIGINAL.fullmatch(name)
     return Snapshot(key=name, revision=int(named[1], 16) if named else 0, stored_size=size)
 
 
