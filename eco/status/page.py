@@ -380,7 +380,7 @@ def _charters(o: Observation) -> tuple[Charter, ...]:
 
 def lost(o: Observation) -> Loss | None:
     """What the newest founding may have lost; or one of the hour before it, which nobody may have noticed yet, where
-    that loss begins earlier."""
+    that loss begins earlier. Its sentence names every loss since, as a later one may be the greater."""
     last = newest(o)
     if last is None:
         return None
@@ -391,7 +391,13 @@ def lost(o: Observation) -> Loss | None:
     if number == last.number:
         return last.loss
     now = f"{last.loss.says}; and" if last.loss is not None else "nothing now, but"
-    return replace(losses[number], says=f"{now} shortly before, by generation {number}: {losses[number].says}")
+    between = "".join(_briefly(each, loss) for each, loss in losses.items() if number < each < last.number)
+    return replace(losses[number], says=f"{now} shortly before, {between}by generation {number}: {losses[number].says}")
+
+
+def _briefly(number: int, loss: Loss) -> str:
+    much = "" if loss.seconds is None else f", up to {loss.seconds:.0f} s of them"
+    return f"by generation {number}: writes after revision {loss.revision}{much}; "
 
 
 def _founding(charter: Charter) -> Founding:

@@ -15,6 +15,7 @@ from eco.core.decision import Situation
 from eco.core.model import Cluster, Loss, RegistryView, Running, Stopped, Upkeep
 from eco.core.sight import Known, Unknown
 from eco.core.steps import AddSelf
+from eco.status import page
 from eco.status.backup import Backup
 from eco.status.certificates import USES, Certificate
 from eco.status.metrics import BUCKETS, ETCDS_ALARMS, FACTS, Metrics
@@ -87,6 +88,19 @@ def test_a_recovery_without_loss_does_not_hide_that_of_one_shortly_before(at: st
     metrics = measured(reseeded(registry=Known(RegistryView(charters=(CHARTER, later)))))
 
     assert value(metrics, "eco_lost") == shown
+
+
+def test_a_loss_between_the_earliest_and_the_newest_founding_is_told_too() -> None:
+    losses = (Loss(10, 9, "a little", seconds=5.0), Loss(20, 19, "much", seconds=1800.0), Loss(30, 29, "some"), None)
+    charters = tuple(replace(CHARTER, number=number, loss=loss) for number, loss in enumerate(losses, 3))
+
+    told = page.lost(reseeded(registry=Known(RegistryView(charters=charters))))
+
+    assert told is not None
+    assert told.says == (
+        "nothing now, but shortly before, by generation 5: writes after revision 29; "
+        "by generation 4: writes after revision 19, up to 1800 s of them; by generation 3: a little"
+    )
 
 
 def test_the_lost_window_is_measured_as_far_as_anybody_can_tell() -> None:
