@@ -10,8 +10,10 @@ from typing import TYPE_CHECKING
 import pytest
 
 from eco.cli.dev import processes
-from eco.cli.dev.keeper import read_identity
+from eco.cli.dev.home import NodeHome
+from eco.cli.dev.keeper import Keeper, read_identity
 from eco.cli.dev.processes import Identity
+from eco.errors import EcoError
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -70,3 +72,8 @@ def test_a_senseless_pid_file_names_nobody(tmp_path: Path, content: str) -> None
 
 def test_a_missing_pid_file_names_nobody(tmp_path: Path) -> None:
     assert read_identity(tmp_path / "pid") is None
+
+
+async def test_a_kill_of_etcd_alone_that_finds_none_says_nothing_of_the_agent(tmp_path: Path) -> None:
+    with pytest.raises(EcoError, match=r"n1: there is nothing to kill; its etcd does not run$"):
+        await Keeper(NodeHome(tmp_path / "n1"), print).kill(agent=False)

@@ -89,7 +89,9 @@ class Keeper:
         async with self._hands:
             hit = await self._kill(agent=agent, etcd=etcd)
         if not hit:
-            raise EcoError(f"{self.name}: there is nothing to kill; neither its agent nor its etcd runs")
+            one = f"its {'agent' if agent else 'etcd'} does not run"
+            why = "neither its agent nor its etcd runs" if agent and etcd else one
+            raise EcoError(f"{self.name}: there is nothing to kill; {why}")
         return f"{self.name}: killed {' and '.join(hit)}"
 
     async def wipe(self) -> str:
