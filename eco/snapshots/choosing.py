@@ -20,7 +20,11 @@ SUFFIXES = (".db.zst", ".json", "_etcd.backup")
 
 def name_of(snapshot: Snapshot) -> str:
     """Its name for people: the key's last part, without what all of them end in."""
-    name = snapshot.key.rpartition("/")[2]
+    return _short(snapshot.key)
+
+
+def _short(key: str) -> str:
+    name = key.rpartition("/")[2]
     return next((name.removesuffix(suffix) for suffix in SUFFIXES if name.endswith(suffix)), name)
 
 
@@ -56,7 +60,7 @@ def named(view: ArchiveView, name: str) -> Snapshot:
     if not name:
         raise Refused(f"an empty name is no snapshot's; {SEE}")
     for key, because in view.condemned.items():
-        if name in (key, key.rpartition("/")[2]):
+        if name in (key, key.rpartition("/")[2], _short(key)):
             raise Refused(f"{name} is corrupt: {because}")
     exact = [each for each in view.snapshots if name in (each.key, each.key.rpartition("/")[2], name_of(each))]
     found = exact or [each for each in view.snapshots if name in name_of(each)]

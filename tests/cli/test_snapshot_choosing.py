@@ -58,6 +58,7 @@ def test_a_snapshot_is_named_by_its_key_its_name_or_a_part_of_it(name: str) -> N
         ("n9", "no snapshot is called n9"),
         ("20260301", "may be 3 snapshots"),
         ("0-x-n2.db.zst", "is corrupt: its sum is wrong"),
+        ("0-x-n2", "is corrupt: its sum is wrong"),
     ],
 )
 def test_a_name_of_none_of_several_or_of_a_corrupt_one_is_refused(name: str, because: str) -> None:
