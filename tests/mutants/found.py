@@ -1614,7 +1614,7 @@ FOUND = (
     mutant(
         "found: a voter on no record is not awaited",
         "eco/core/view.py",
-        " or (self.my_id not in removed and not self._on_record >= set(self.my_voters))",
+        " or (self.my_id not in removed and not self._on_record >= self._may_vote)",
         "",
         "tests/sim/test_members_off_the_record.py::test_a_learner_that_was_promoted_by_hand_while_no_roster_could_be_written_is_awaited[abc]",
     ),
@@ -1729,5 +1729,12 @@ FOUND = (
         "{*removed, *self.disk.removing}",
         "removed",
         "tests/sim/test_members_off_the_record.py::test_a_removal_by_hand_is_heeded_where_the_survivors_have_logged_it_and_not_applied_it",
+    ),
+    mutant(
+        "found: an order outlives a quorum that shuts the agents out",
+        "eco/core/lifecycle.py",
+        "if view.shut_out and view.my_charter else None",
+        "if False else None",
+        "tests/core/test_shut_out.py::test_an_order_ends_with_its_outage_all_the_same",
     ),
 )
