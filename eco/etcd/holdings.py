@@ -155,7 +155,7 @@ class Holdings:
         unapplied = [c for c in log.changes if c.index > read.consistent_index]
         removed = (*read.removed, *(c.member for c in unapplied if c.removes and not c.asked))
         peer_urls = {m.id: m.peer_urls for m in voters if m.peer_urls and m.id not in removed}
-        changing = tuple(c for c in unapplied if c.asked and wal.term_at(self._path / "wal", c.index) == c.term)
+        changing = tuple(c for c in unapplied if c.asked)
         return Findings(state, log, peer_urls, max(log.commit, read.consistent_index), removed, read.revision, changing)
 
     def _with_sent(self, found: Findings) -> Findings:

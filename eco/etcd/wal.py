@@ -87,7 +87,6 @@ class Change(msgspec.Struct, frozen=True):
     """An entry that makes a member a voter, and no founder, or removes one. What no request has `asked` for is a
     removal by `--force-new-cluster` (`CreateConfigChangeEnts` in server/storage/util.go)."""
 
-    term: int
     index: int
     member: Id
     removes: bool
@@ -101,8 +100,8 @@ class Log(msgspec.Struct, frozen=True):
     and `commit` are the last HardState's; the commit index is written lazily and may lag.
     `snapshot_term` and `snapshot_index` are the last snapshot mark's. `torn`: a last write was
     cut short and is not counted, as etcd will not count it either. `damage` says what is wrong,
-    "" when nothing is; then the other values are those up to the damage. Among the `changes`
-    are those that a later leader has replaced.
+    "" when nothing is; then the other values are those up to the damage. The `changes` are
+    those that no later entry has replaced.
     """
 
     member_id: Id = ""
@@ -420,8 +419,8 @@ class _Reading:
                 raise _Broken(f"checksum mismatch at byte {offset}", torn=torn)
             if kind == ENTRY:
                 self.entry = data
-                if data.startswith(_CHANGE):
-                    self.changes += _change(data)
+                if self.changes or data.startswith(_CHANGE):
+                    self.amend(data)
             elif kind == STATE:
                 self.state = data
             elif kind != CRC:
@@ -429,6 +428,13 @@ class _Reading:
             self.crc, self.last = running, frame
         if running is None:
             raise _Broken("no record", torn=True)
+
+    def amend(self, entry: bytes) -> None:
+        """Forget the changes that this entry replaces, and keep the one that it is."""
+        _, index = position(entry)
+        while self.changes and self.changes[-1].index >= index:
+            self.changes.pop()
+        self.changes += _change(entry)
 
     def keep(self, kind: int, data: bytes, offset: int) -> None:
         """Keep one of the rarer records. Raises `_Broken`."""
@@ -472,7 +478,7 @@ def _change(entry: bytes) -> list[Change]:
     if head := _BEFORE_CHANGE.match(entry):
         request, kind, member = _numbers(entry[head.end() :], 3)
         if member and (kind == _REMOVE_NODE or (kind == _ADD_NODE and request)):
-            return [Change(*position(entry), hexed(member), removes=kind == _REMOVE_NODE, asked=request > 0)]
+            return [Change(position(entry)[1], hexed(member), removes=kind == _REMOVE_NODE, asked=request > 0)]
     return []
 
 

@@ -2,12 +2,16 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+import pytest
+
 from eco.core.model import DATABASE
 from eco.etcd.client import EtcdClient
 from eco.etcd.datadir import EtcdDirectory
 from eco.etcd.holdings import Holdings
+from eco.etcd.tail import nested
 from tests.etcd.servers import Server, founders, serving, until
 from tests.etcd.test_client import accepted
+from tests.etcd.test_wal import ENTRY, Writer, fields
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -72,3 +76,27 @@ async def test_changes_of_voters_are_known_from_the_log_until_the_database_has_a
     assert [(change.member, change.removes) for change in logged.changing] == [(stray, True), (added, False)]
     disk = EtcdDirectory(a.directory).look(running=False)
     assert (disk.promoting, disk.removed) == ((added,), ())
+
+
+def promoted_and_removed(*, commit: int) -> Writer:
+    """A log whose entries 2 and 3 promote a member and remove it."""
+    writer = Writer()
+    writer.entry(2, 1)
+    for kind, index in enumerate((2, 3)):
+        writer.write(ENTRY, fields(1, 2, index) + nested(4, fields(77, kind, 0xD)))
+    writer.state(2, 0, commit)
+    return writer
+
+
+def removals(member: Path) -> list[bool]:
+    """Of each change that is not applied, whether it is a removal."""
+    return [change.removes for change in Holdings(member).look(running=False, whole=True)[1].changing]
+
+
+@pytest.mark.parametrize(("index", "left"), [(2, []), (3, [False]), (4, [False, True])])
+def test_a_change_that_a_later_leader_has_replaced_is_none(index: int, left: list[bool], tmp_path: Path) -> None:
+    writer = promoted_and_removed(commit=1)
+    writer.entry(3, index)
+    writer.save(tmp_path / "wal")
+
+    assert removals(tmp_path) == left
