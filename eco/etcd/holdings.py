@@ -155,7 +155,7 @@ class Holdings:
         unapplied = [c for c in log.changes if c.index > read.consistent_index]
         removed = (*read.removed, *(c.member for c in unapplied if c.removes and not c.asked))
         peer_urls = {m.id: m.peer_urls for m in voters if m.peer_urls and m.id not in removed}
-        changing = tuple(c for c in unapplied if c.asked)
+        changing = _changing(log, read)
         return Findings(state, log, peer_urls, max(log.commit, read.consistent_index), removed, read.revision, changing)
 
     def _with_sent(self, found: Findings) -> Findings:
@@ -175,6 +175,13 @@ class Holdings:
         if not index or exists(self._database.with_name(f"{index:016x}{SENT}")):
             return ""
         return f"the database is missing, empty or another's, and the log may lack what came up to entry {index}"
+
+
+def _changing(log: wal.Log, database: bolt.Database) -> tuple[wal.Change, ...]:
+    """As `Findings.changing`. Whose removal is committed is of the past, of which the records need not tell."""
+    asked = [c for c in log.changes if c.asked and c.index > database.consistent_index]
+    past = {*database.removed, *(c.member for c in asked if c.removes and c.index <= log.commit)}
+    return tuple(c for c in asked if c.removes or c.member not in past)
 
 
 def version(path: Path) -> tuple[str, int, int, int]:

@@ -100,3 +100,11 @@ def test_a_change_that_a_later_leader_has_replaced_is_none(index: int, left: lis
     writer.save(tmp_path / "wal")
 
     assert removals(tmp_path) == left
+
+
+@pytest.mark.parametrize(("commit", "left"), [(2, [False, True]), (3, [True])])
+def test_who_is_known_to_be_removed_is_not_being_promoted(commit: int, left: list[bool], tmp_path: Path) -> None:
+    """Without a database all of the log is unapplied, also what came before the first record in the store."""
+    promoted_and_removed(commit=commit).save(tmp_path / "wal")
+
+    assert removals(tmp_path) == left
