@@ -143,7 +143,7 @@ class Holdings:
             useless = not read.consistent_index or bolt.is_foreign(read, log.member_id)
         except (OSError, Corrupt) as fault:
             _logger.debug("%s is not read: %s", self._database, fault)
-            return Findings(state, log)
+            return Findings(state, log, changing=_changing(log, bolt.Database(revision=1)))
         if useless and not log.damage:
             log = replace(log, damage=self._bereft())
         if salvage.is_anothers(log, read):

@@ -108,3 +108,11 @@ def test_who_is_known_to_be_removed_is_not_being_promoted(commit: int, left: lis
     promoted_and_removed(commit=commit).save(tmp_path / "wal")
 
     assert removals(tmp_path) == left
+
+
+def test_a_log_tells_of_its_changes_beside_a_database_that_cannot_be_read(tmp_path: Path) -> None:
+    promoted_and_removed(commit=2).save(tmp_path / "wal")
+    (tmp_path / DATABASE).parent.mkdir()
+    (tmp_path / DATABASE).write_bytes(b"garbage" * 4096)
+
+    assert removals(tmp_path) == [False, True]
