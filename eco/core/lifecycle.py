@@ -424,7 +424,14 @@ TABLE: tuple[Row, ...] = (
         (Release, Burn, Restore, Found),
         "registry, provider, peers",
     ),
-    Row(Situation.BLIND, situation.blind, _blind, "holds, and names what it cannot see", (Burn,), "nothing"),
+    Row(
+        Situation.BLIND,
+        situation.blind,
+        _blind,
+        "names what it cannot see; burns an order where its etcd serves all the same",
+        (Burn,),
+        "nothing",
+    ),
     Row(
         Situation.WAITING_FOR_QUORUM,
         situation.waiting_for_quorum,

@@ -683,6 +683,11 @@ class View:
         """Whether one of these is in every voter set that may be in force."""
         return bool(set(members).intersection(*({v.member_id for v in voters} for voters in self.voter_sets)))
 
+    def _mixes(self, members: set[Id]) -> bool:
+        """Whether these are no voter set that may be in force, but come of the changes of several."""
+        sets = [{v.member_id for v in voters} for voters in self.voter_sets]
+        return bool(sets and members) and members not in sets and set.intersection(*sets) <= members <= set.union(*sets)
+
     @property
     def expelled(self) -> bool:
         """My etcd has ended as a removed member, as a roster has announced that is not confirmed. It votes no more,
@@ -706,7 +711,7 @@ class View:
         if self.disk is None or self.my_charter is None or self.generation != self.newest:
             return False
         removed = self._removals
-        counted = self._counts({*removed, *self.disk.removing})
+        counted = self._counts({*removed, *self.disk.removing}) or self._mixes(self._may_vote - {*self.disk.removing})
         return counted or (self.my_id not in removed and not self._on_record >= self._may_vote)
 
     @property

@@ -1,4 +1,4 @@
-"""A peer that cannot ask the store tells what its data holds, and who has the records holds that against them."""
+"""What a member's data says of the voters, held against the records."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from msgspec.structs import replace
 from eco.core.model import Holding
 from eco.core.sight import Unknown
 from eco.core.view import view_of
-from tests.core.scenes import bare, mine, says, scene
+from tests.core.scenes import bare, mine, roster, says, scene, url
 
 
 @pytest.mark.parametrize(
@@ -30,3 +30,12 @@ def test_the_records_lag_where_a_peers_data_changes_the_voters(field: str, membe
 
 def test_without_the_store_every_removal_is_told() -> None:
     assert view_of(scene(mine(removed=("mc",)), {}, registry=Unknown("away"))).dropped == ("mc",)
+
+
+@pytest.mark.parametrize(("voters", "lags"), [("abd", True), ("abc", False), ("abcd", False), ("ab", False)])
+def test_two_changes_of_which_each_has_a_roster_have_none_together(voters: str, *, lags: bool) -> None:
+    """The logs of a and c would share a voter with every quorum on record; b and d are one of a, b and d."""
+    rosters = (roster(1, "abcd", confirmed=False), roster(2, "ab", confirmed=False))
+    disk = mine(peer_urls={f"m{name}": (url(name),) for name in voters})
+
+    assert view_of(scene(disk, {}, rosters=rosters)).records_lag is lags

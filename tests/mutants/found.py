@@ -1737,4 +1737,11 @@ FOUND = (
         "if False else None",
         "tests/core/test_shut_out.py::test_an_order_ends_with_its_outage_all_the_same",
     ),
+    mutant(
+        "found: a mixture of two rosters is on record",
+        "eco/core/view.py",
+        "bool(sets and members) and",
+        "False and",
+        "tests/core/test_lagging_records.py::test_two_changes_of_which_each_has_a_roster_have_none_together",
+    ),
 )
