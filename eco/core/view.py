@@ -710,8 +710,8 @@ class View:
         removed member knows are of the past, of which a store that was emptied tells nothing."""
         if self.disk is None or self.my_charter is None or self.generation != self.newest:
             return False
-        removed = self._removals
-        counted = self._counts({*removed, *self.disk.removing}) or self._mixes(self._may_vote - {*self.disk.removing})
+        removed, removing = self._removals, set(self.disk.removing)
+        counted = self._counts(removed | removing) or self._mixes(self._may_vote - removing)
         return counted or (self.my_id not in removed and not self._on_record >= self._may_vote)
 
     @property

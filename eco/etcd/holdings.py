@@ -152,8 +152,7 @@ class Holdings:
         log = salvage.reaching(self._path / "wal", log, read)
         # A restore leaves raft's configuration as it was: it names none of the members then.
         voters = [m for m in read.members if m.id in read.voters] or [m for m in read.members if not m.is_learner]
-        unapplied = [c for c in log.changes if c.index > read.consistent_index]
-        removed = (*read.removed, *(c.member for c in unapplied if c.removes and not c.asked))
+        removed = (*read.removed, *(c.member for c in log.changes if not c.asked and c.index > read.consistent_index))
         peer_urls = {m.id: m.peer_urls for m in voters if m.peer_urls and m.id not in removed}
         changing = _changing(log, read)
         return Findings(state, log, peer_urls, max(log.commit, read.consistent_index), removed, read.revision, changing)

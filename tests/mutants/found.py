@@ -1726,7 +1726,7 @@ FOUND = (
     mutant(
         "found: a logged removal is none",
         "eco/core/view.py",
-        "{*removed, *self.disk.removing}",
+        "removed | removing",
         "removed",
         "tests/sim/test_members_off_the_record.py::test_a_removal_by_hand_is_heeded_where_the_survivors_have_logged_it_and_not_applied_it",
     ),
