@@ -84,6 +84,17 @@ def test_data_that_was_forced_beside_a_majority_that_serves_does_not_end_it(new_
     assert len(a.etcd.everything("theirs/")) == 50
 
 
+def saves(node: Node) -> bool:
+    """Ask for a snapshot. Whose last look fell into a change of leaders refuses until its next one."""
+    try:
+        node.ask("snapshot")
+    except AssertionError as refusal:
+        if "takes a snapshot once it serves" not in str(refusal):
+            raise
+        return False
+    return True
+
+
 @pytest.mark.long
 def test_a_cluster_that_was_forced_on_a_member_of_an_old_term_is_not_outranked_by_what_it_left_behind(
     new_fleet: Callable[..., Fleet],
@@ -96,7 +107,7 @@ def test_a_cluster_that_was_forced_on_a_member_of_an_old_term_is_not_outranked_b
     power_off([a])
     for node in (b, c) * 5:
         lead(fleet, node)
-    c.ask("snapshot")
+    eventually(lambda: saves(c), BEGINS, "a snapshot of the last term", explain=fleet.picture)
     power_off([b, c])
     destroy([b, c])
     force(a, 100)
