@@ -12,7 +12,7 @@ from eco.core import reseeding as recovery
 from eco.core import setback
 from eco.core.apart import BARE
 from eco.core.claims import UNLISTED, copied, electing, leaderless, other_data
-from eco.core.decision import CHARTER, Memory
+from eco.core.decision import CHARTER, Memory, Situation
 from eco.core.forgetting import outvoted
 from eco.core.model import Data, Exit, Holding, Medium, Presence, Running, Stopped, Verdict
 from eco.core.seeding import listed, may_have_served, obstacle_to_birth
@@ -360,7 +360,7 @@ def bereft(view: View, memory: Memory, policy: Policy) -> str:
 def _unrestorable(view: View) -> str:
     archive = archive_of(view)
     if archive is None or not archive.condemned:
-        return "no snapshot is left"
+        return f"no snapshot is left{f' ({archive.misnomer})' if archive is not None and archive.misnamed else ''}"
     mended = "restart eco on every node once one is mended"
     return f"no snapshot is left but corrupt ones (the newest is {max(archive.condemned)}; {mended})"
 
@@ -413,7 +413,8 @@ def _outlived(view: View, voter: Voter) -> str:
 
 def waiting_for_quorum(view: View, memory: Memory, policy: Policy) -> str:
     """No quorum, and it may come back."""
-    return _served_by_others(view) or _about_to_recover(view, memory, policy) or _missed(view, memory, policy)
+    served = _served_by_others(view) or _turned_away(view)
+    return served or _about_to_recover(view, memory, policy) or _missed(view, memory, policy)
 
 
 def _about_to_recover(view: View, memory: Memory, policy: Policy) -> str:
@@ -433,6 +434,12 @@ def _served_by_others(view: View) -> str:
         return ""
     way_out = "list them; or, if this is another cluster, give it a store or a name of its own"
     return f"the cluster in this store serves through {listed(serving)}, whom the provider does not list: {way_out}"
+
+
+def _turned_away(view: View) -> str:
+    """Its agent has seen a read confirmed, and nobody can be let in or compared through it."""
+    shut = sorted(r.name for r in view.reports.values() if r.serving and r.situation == Situation.BLIND.value)
+    return f"{shut[0]} serves, and says: {view.reports[shut[0]].because}" if shut else ""
 
 
 def _nobody(*, lasts: bool) -> str:

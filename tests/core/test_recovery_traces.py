@@ -14,6 +14,7 @@ from msgspec.structs import replace
 from eco.core.decision import Memory, Situation
 from eco.core.model import (
     MEMBER,
+    ArchiveView,
     Beat,
     Cluster,
     Data,
@@ -443,6 +444,15 @@ def test_two_wiped_voters_and_a_late_one_are_not_restored_from_a_snapshot() -> N
     restores(wiped)
     lived = settled(scene(bare(), {"b": nothing("b"), "c": nothing("c")}))
     assert (lived.situation, type(lived.step)) == (Situation.BEREFT, Hold)
+
+
+def test_who_is_bereft_names_a_backup_that_was_brought_under_a_wrong_name() -> None:
+    archive = Known(ArchiveView(misnamed="a_etcd.backup.gz"))
+
+    decision = settled(scene(bare(), {"b": nothing("b"), "c": nothing("c")}, archive=archive))
+
+    assert decision.situation is Situation.BEREFT
+    assert "a_etcd.backup.gz is not read" in decision.because
 
 
 def test_the_word_on_a_voter_does_not_outlive_its_number_nor_hold_for_its_next_data_set() -> None:

@@ -10,7 +10,7 @@ from eco.core.model import SHUT_OUT, Holding, Order, Running
 from eco.core.sight import Unknown
 from eco.core.steps import Burn
 from eco.core.tick import tick
-from tests.core.scenes import POLICY, mine, nothing, says, scene, settled
+from tests.core.scenes import POLICY, bare, mine, nothing, says, scene, settled
 
 
 @pytest.mark.parametrize(
@@ -42,3 +42,12 @@ def test_an_outage_begins_with_the_first_read_that_fails() -> None:
     decision = tick(settled(served).memory, slow, POLICY)
 
     assert decision.situation is Situation.WAITING_FOR_QUORUM
+
+
+def test_an_empty_node_beside_it_does_not_say_that_no_quorum_serves() -> None:
+    shut_out = says("b", Holding.RUNNING, serving=True, situation=Situation.BLIND.value, because=f"{SHUT_OUT}: denied")
+    o = scene(bare(), {"b": shut_out, "c": None})
+
+    decision = settled(o)
+
+    assert decision.because == f"b serves, and says: {SHUT_OUT}: denied"
