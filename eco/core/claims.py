@@ -207,8 +207,9 @@ def _leavers(view: View) -> set[str]:
 
 
 def _may_gain(view: View, memory: Memory, policy: Policy) -> bool:
-    """Whether a disk of somebody who is no voter is worth the wait: something may be missing, and there is patience."""
-    patient = policy.recovery_waits or leaderless(view, memory) < policy.recovery_patience
+    """Whether a disk of somebody who is no voter is worth the wait: something may be missing, and there is patience.
+    That has no end where the records lag: who is no voter by them may be a quorum."""
+    patient = policy.recovery_waits or view.records_lag or leaderless(view, memory) < policy.recovery_patience
     return patient and not complete(view, memory)
 
 

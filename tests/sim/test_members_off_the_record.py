@@ -269,6 +269,35 @@ def test_no_patience_gives_up_the_one_voter_that_removals_by_hand_have_left() ->
     told("abcd", story, policy=AVAILABLE)
 
 
+def test_no_patience_gives_up_the_voter_on_no_record_that_has_taken_the_place_of_all() -> None:
+    """By the records every voter is lost or frozen, and d serves."""
+
+    async def story(stage: Stage) -> None:
+        await stage.for_seconds(20)
+        cluster, first, (second,) = serving(stage), leader(stage), followers(stage)
+        heir = await lasting_learner(stage)
+        await stage.for_seconds(10)
+        (member,) = set(cluster.members) - set(cluster.voters())
+        cluster.promote(member)
+        stage.provider.desired = 1
+        for machine in (second, first):
+            await stage.for_seconds(15)
+            assert machine.volume.files is not None
+            cluster.remove(machine.volume.files.member)
+        await stage.for_seconds(10)
+
+        isolate(stage, heir.name)
+        stage.store.cut.add(heir.name)
+        stage.store.recover()
+        destroy(stage, first.name)
+        await stage.for_seconds(WELL)
+
+        assert generations(stage) == [1]
+        assert "eco recover --lost d" in stage.scene()
+
+    told("ab", story, policy=AVAILABLE)
+
+
 @pytest.mark.parametrize("throw", range(6))
 def test_a_voter_knows_of_its_removal_by_hand_after_its_agent_has_started_anew(throw: int) -> None:
     """Its etcd may have ended before its database had it."""
