@@ -732,7 +732,8 @@ class View:
         voting = {v.member_id for voters in self.voter_sets for v in voters}
         ours = (r for r in self.reports.values() if r.generation == self.newest)
         told = [member for r in ours if r.off_record or r.member_id in voting for member in (*r.voters, *r.promoting)]
-        return frozenset([*told, *(self._may_vote if self.off_record else ())]) - self._on_record
+        mine = self._may_vote if self.off_record or self.my_id in voting else ()
+        return frozenset([*told, *mine]) - self._on_record
 
     @property
     def records_lag(self) -> bool:

@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from eco.core.model import Presence
+from eco.core.model import Presence, Roster
 from eco.core.policy import Policy
 from eco.orders.prospect import prospect
 from eco.sim.stage import healthy
@@ -328,6 +328,42 @@ def test_the_log_of_a_voter_that_was_removed_by_hand_does_not_prove_that_nothing
         assert stage.judge.charters[2].loss is not None
 
     told("ab", story, loses=True)
+
+
+def test_a_voter_whose_removal_was_announced_heeds_a_promotion_by_hand_that_it_alone_has_heard_of() -> None:
+    """Its log is the longest that is here, so that it is its turn."""
+
+    async def story(stage: Stage) -> None:
+        await stage.for_seconds(20)
+        cluster, first, (behind, removed) = serving(stage), leader(stage), followers(stage)
+        assert behind.agent is not None
+        assert removed.volume.files is not None
+        learner = await lasting_learner(stage)
+        await stage.for_seconds(10)
+        stage.store.cut.add(first.name)
+        stage.store.recover()
+        stay = tuple(v for v in stage.judge.charters[1].founders if v.name != removed.name)
+        await behind.agent.world.registry.write_roster(Roster(1, 1, stage.draw(), stay, first.name, "", ""))
+        behind.lose_power()
+        stage.provider.desired = 3
+        (member,) = set(cluster.members) - set(cluster.voters())
+        cluster.promote(member)
+        await stage.for_seconds(10)
+        cluster.remove(removed.volume.files.member)
+        await stage.until(lambda _: removed.process is None, WELL, "ended", every=INSTANT)
+        isolate(stage, removed.name)
+        await stage.for_seconds(20)
+
+        learner.lose_power()
+        destroy(stage, first.name)
+        stage.network.heal()
+        behind.power_on()
+        stage.later(400, learner.power_on)
+
+        await stage.until(founded(2), WELL, "recovered")
+        assert stage.judge.charters[2].by == learner.name
+
+    told("abc", story)
 
 
 def test_a_removed_voter_of_which_an_emptied_store_knows_nothing_is_no_change_by_hand() -> None:
