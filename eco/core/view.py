@@ -738,9 +738,10 @@ class View:
     @property
     def records_lag(self) -> bool:
         """Whether anybody's member knows of such a change."""
-        ours = (r for r in self.reports.values() if r.generation == self.newest)
+        ours = [r for r in self.reports.values() if r.generation == self.newest]
         said = any(r.off_record or self._counts((*r.dropped, *r.removing)) for r in ours)
-        return self.off_record or said or bool(self.unrecorded)
+        mixed = any(self._mixes({*r.voters, *r.promoting} - {*r.removing}) for r in ours)
+        return self.off_record or mixed or said or bool(self.unrecorded)
 
     def _aside(self, voter: Voter) -> bool:
         """Whether its own node has set this very data set aside: it takes part in nothing any more, and its log is

@@ -37,5 +37,7 @@ def test_two_changes_of_which_each_has_a_roster_have_none_together(voters: str, 
     """The logs of a and c would share a voter with every quorum on record; b and d are one of a, b and d."""
     rosters = (roster(1, "abcd", confirmed=False), roster(2, "ab", confirmed=False))
     disk = mine(peer_urls={f"m{name}": (url(name),) for name in voters})
+    without_the_store = says("b", Holding.HOLDING, voters=tuple(disk.peer_urls))
 
     assert view_of(scene(disk, {}, rosters=rosters)).records_lag is lags
+    assert view_of(scene(bare(), {"b": without_the_store}, rosters=rosters)).records_lag is lags
