@@ -679,14 +679,15 @@ class View:
             return set()
         return {*self.disk.removed, *([self.my_id] if self.ended_as_removed else [])} - self.ousted
 
-    def _counts(self, members: Collection[Id]) -> bool:
-        """Whether one of these is in every voter set that may be in force."""
-        return bool(set(members).intersection(*({v.member_id for v in voters} for voters in self.voter_sets)))
-
-    def _mixes(self, members: set[Id]) -> bool:
-        """Whether these are no voter set that may be in force, but come of the changes of several."""
-        sets = [{v.member_id for v in voters} for voters in self.voter_sets]
-        return bool(sets and members) and members not in sets and set.intersection(*sets) <= members <= set.union(*sets)
+    def _departs(self, voters: Collection[Id], data: Disk | Report, removed: Collection[Id]) -> bool:
+        """Whether a member with these voters has gone where no roster leads, by what it has applied or only logged: it
+        removes one who is in every voter set that may be in force, or passes a set that comes of several of them."""
+        sets = [{v.member_id for v in each} for each in self.voter_sets]
+        if {*removed, *data.removing}.intersection(*sets):
+            return True
+        passed = ({*voters, *come} - {*go} for come in ((), data.promoting) for go in ((), data.removing))
+        novel = (each for each in passed if each and each not in sets)
+        return bool(sets) and any(set.intersection(*sets) <= each <= set.union(*sets) for each in novel)
 
     @property
     def expelled(self) -> bool:
@@ -710,9 +711,8 @@ class View:
         removed member knows are of the past, of which a store that was emptied tells nothing."""
         if self.disk is None or self.my_charter is None or self.generation != self.newest:
             return False
-        removed, removing = self._removals, set(self.disk.removing)
-        counted = self._counts(removed | removing) or self._mixes(self._may_vote - removing)
-        return counted or (self.my_id not in removed and not self._on_record >= self._may_vote)
+        gained = self.my_id not in self._removals and not self._on_record >= self._may_vote
+        return gained or self._departs(self.my_voters, self.disk, self._removals)
 
     @property
     def _may_vote(self) -> set[Id]:
@@ -738,10 +738,9 @@ class View:
     @property
     def records_lag(self) -> bool:
         """Whether anybody's member knows of such a change."""
-        ours = [r for r in self.reports.values() if r.generation == self.newest]
-        said = any(r.off_record or self._counts((*r.dropped, *r.removing)) for r in ours)
-        mixed = any(self._mixes({*r.voters, *r.promoting} - {*r.removing}) for r in ours)
-        return self.off_record or mixed or said or bool(self.unrecorded)
+        ours = (r for r in self.reports.values() if r.generation == self.newest)
+        said = any(r.off_record or self._departs(r.voters, r, r.dropped) for r in ours)
+        return self.off_record or said or bool(self.unrecorded)
 
     def _aside(self, voter: Voter) -> bool:
         """Whether its own node has set this very data set aside: it takes part in nothing any more, and its log is

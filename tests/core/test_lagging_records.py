@@ -41,3 +41,11 @@ def test_two_changes_of_which_each_has_a_roster_have_none_together(voters: str, 
 
     assert view_of(scene(disk, {}, rosters=rosters)).records_lag is lags
     assert view_of(scene(bare(), {"b": without_the_store}, rosters=rosters)).records_lag is lags
+
+
+def test_a_removal_that_is_only_logged_does_not_hide_the_voters_before_it() -> None:
+    """It may never be committed."""
+    rosters = (roster(1, "abcd", confirmed=False), roster(2, "ab", confirmed=False))
+    disk = mine(peer_urls={f"m{name}": (url(name),) for name in "abd"}, removing=("md",))
+
+    assert view_of(scene(disk, {}, rosters=rosters)).records_lag

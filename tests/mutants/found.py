@@ -1607,14 +1607,14 @@ FOUND = (
     mutant(
         "found: the records are believed over a member's own removal",
         "eco/core/view.py",
-        "return counted or (",
-        "return (",
+        "self.disk, self._removals)",
+        "self.disk, ())",
         "tests/sim/test_members_off_the_record.py::test_an_order_that_names_nobody_founds_nothing_from_a_voter_that_was_removed_by_hand",
     ),
     mutant(
         "found: a voter on no record is not awaited",
         "eco/core/view.py",
-        " or (self.my_id not in removed and not self._on_record >= self._may_vote)",
+        "gained or ",
         "",
         "tests/sim/test_members_off_the_record.py::test_a_learner_that_was_promoted_by_hand_while_no_roster_could_be_written_is_awaited[abc]",
     ),
@@ -1712,8 +1712,8 @@ FOUND = (
     mutant(
         "found: a peer's logged removal is none",
         "eco/core/view.py",
-        "or self._counts((*r.dropped, *r.removing))",
-        "or self._counts(r.dropped)",
+        "{*removed, *data.removing}",
+        "{*removed}",
         "tests/core/test_lagging_records.py::test_the_records_lag_where_a_peers_data_changes_the_voters",
     ),
     mutant(
@@ -1726,8 +1726,8 @@ FOUND = (
     mutant(
         "found: a logged removal is none",
         "eco/core/view.py",
-        "removed | removing",
-        "removed",
+        "{*removed, *data.removing}",
+        "{*removed}",
         "tests/sim/test_members_off_the_record.py::test_a_removal_by_hand_is_heeded_where_the_survivors_have_logged_it_and_not_applied_it",
     ),
     mutant(
@@ -1740,8 +1740,29 @@ FOUND = (
     mutant(
         "found: a mixture of two rosters is on record",
         "eco/core/view.py",
-        "bool(sets and members) and",
-        "False and",
+        "return bool(sets) and",
+        "return False and",
         "tests/core/test_lagging_records.py::test_two_changes_of_which_each_has_a_roster_have_none_together",
+    ),
+    mutant(
+        "found: patience gives up a voter on no record",
+        "eco/core/claims.py",
+        "policy.recovery_waits or view.records_lag or leaderless",
+        "policy.recovery_waits or leaderless",
+        "tests/sim/test_members_off_the_record.py::test_no_patience_gives_up_the_voter_on_no_record_that_has_taken_the_place_of_all",
+    ),
+    mutant(
+        "found: a removed voter does not heed its own list",
+        "eco/core/view.py",
+        "self.off_record or self.my_id in voting",
+        "self.off_record",
+        "tests/sim/test_members_off_the_record.py::test_a_voter_whose_removal_was_announced_heeds_a_promotion_by_hand_that_it_alone_has_heard_of",
+    ),
+    mutant(
+        "found: a logged removal hides the voters before it",
+        "eco/core/view.py",
+        "for go in ((), data.removing)",
+        "for go in (data.removing,)",
+        "tests/core/test_lagging_records.py::test_a_removal_that_is_only_logged_does_not_hide_the_voters_before_it",
     ),
 )
