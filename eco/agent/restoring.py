@@ -173,6 +173,9 @@ class Restoring:
         self._work = Work()
         self._failures = 0
         self._lenders: set[str] = set()
+        """The peers that offered a database at the last look."""
+        self._in_vain: set[str] = set()
+        """Those that did so when my log was tried, and gave nothing."""
 
     @property
     def work(self) -> Work:
@@ -182,9 +185,9 @@ class Restoring:
         return self._work
 
     def reconsider(self, lenders: set[str]) -> None:
-        """Let my log count again where one of these peers, who have databases, has come since it gave nothing."""
-        if not self._work.busy and not lenders <= self._lenders:
-            self._lenders |= lenders
+        """Let my log count again where one of these peers, who have databases, was away when it gave nothing."""
+        self._lenders = lenders
+        if not lenders <= self._in_vain:
             self._work = replace(self._work, hopeless={k: v for k, v in self._work.hopeless.items() if k != MEMBER})
 
     async def begin(self, job: Job) -> None:
@@ -192,7 +195,7 @@ class Restoring:
         if self._work.busy and job == self._job:
             return
         await self._clear(job.side.number, job.side.source)
-        self._job, self._task = job, asyncio.create_task(self._run(job))
+        self._job, self._task = job, asyncio.create_task(self._run(job, self._lenders))
 
     async def lend(self, number: int, whose: Id, save: Callable[..., Awaitable[Snapshot]]) -> None:
         """Instead of any job, `save` the database of my member as `Archive.save` does, for the claim `number`."""
@@ -227,7 +230,7 @@ class Restoring:
     async def forget(self) -> None:
         """Abandon what is under way and forget what came of it: its number is decided, or its data is another."""
         await self.end()
-        self._job, self._task, self._work, self._failures, self._lenders = None, None, Work(), 0, set()
+        self._job, self._task, self._work, self._failures, self._in_vain = None, None, Work(), 0, set()
 
     async def whole(self) -> Path | None:
         """What my stopped etcd's log amounts to with every entry of it; None where the database has come to its end.
@@ -239,10 +242,12 @@ class Restoring:
         extracted = await self._tools.extract(member, self._data.scratch(), self._tell)
         return None if extracted.db.is_relative_to(member) else extracted.db
 
-    async def _run(self, job: Job) -> None:
+    async def _run(self, job: Job, lenders: set[str]) -> None:
         try:
             await self._make(job)
         except Corrupt as fault:
+            if job.side.source == MEMBER:
+                self._in_vain |= lenders
             hopeless = {**self._work.hopeless, job.side.source: str(fault)}
             self._work = replace(self._work, busy=False, hopeless=hopeless)
         except (Unavailable, Refused) as trouble:

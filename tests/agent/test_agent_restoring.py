@@ -118,6 +118,33 @@ async def test_a_database_that_is_none_is_hopeless(site: Site) -> None:
     assert MEMBER in (await idle(a)).hopeless
 
 
+async def test_a_log_counts_again_as_soon_as_a_lender_comes_even_while_a_snapshot_is_restored(site: Site) -> None:
+    a = await frozen(site)
+    a.tools.fault = Corrupt("there is no database")
+    await a.restoring.begin(job(a))
+    assert MEMBER in (await idle(a)).hopeless
+    a.tools.fault, a.tools.pause = None, asyncio.Event()
+    await a.restoring.begin(job(a, of=SNAPSHOT))
+
+    a.restoring.reconsider({"b"})
+
+    assert (a.restoring.work.busy, a.restoring.work.hopeless) == (True, {})
+    await a.restoring.end()
+
+
+async def test_a_log_is_not_tried_for_ever_for_a_lender_that_comes_and_goes(site: Site) -> None:
+    a = await frozen(site)
+    a.tools.fault = Corrupt("there is no database")
+    a.restoring.reconsider({"b"})
+    await a.restoring.begin(job(a))
+    await idle(a)
+
+    a.restoring.reconsider(set())
+    a.restoring.reconsider({"b"})
+
+    assert MEMBER in a.restoring.work.hopeless
+
+
 async def test_what_an_extraction_dropped_is_said_and_raises_the_revisions(site: Site) -> None:
     a = await frozen(site)
     a.tools.dropped = (2, 5)

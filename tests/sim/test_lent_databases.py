@@ -334,6 +334,38 @@ def test_a_log_that_was_given_up_is_tried_again_when_somebody_comes_who_has_a_da
     told("abcd", story)
 
 
+def test_a_log_that_was_given_up_while_its_lender_rebooted_is_tried_again() -> None:
+    async def story(stage: Stage) -> None:
+        longest, removed = await bereave_beside_a_removed_member(stage, lambda each: each.set_paused(paused=True))
+        await stage.until(lambda _: f"awaiting that of {removed.name}" in said(longest), WELL, "asked")
+        removed.lose_power()
+        removed.set_paused(paused=False)
+        await stage.until(lambda _: f"{removed.name}, which was removed" in said(longest), WELL, "given up")
+
+        removed.power_on()
+
+        await stage.until(founded(2), WELL, "founded")
+
+    told("abcd", story)
+
+
+def test_a_log_is_tried_again_when_a_voter_is_back_that_was_off_for_longer_than_the_patience() -> None:
+    async def story(stage: Stage) -> None:
+        longest, behind = await bereave(stage)
+        stage.store.upload = 20
+        for key in list(stage.snapshots):
+            stage.rot(key)
+        await stage.until(lambda _: "storing mine" in said(behind), WELL, "it is being stored")
+        behind.lose_power()
+        await stage.until(lambda _: "nothing is left" in said(longest), 2 * WELL, "given up")
+
+        behind.power_on()
+
+        await stage.until(founded(2), WELL, "founded")
+
+    told("abc", story, policy=AVAILABLE)
+
+
 def test_a_lender_whose_pledge_the_store_has_forgotten_is_awaited_with_a_way_out() -> None:
     def pledge(machine: Machine) -> None:
         machine.lose_power()
