@@ -185,7 +185,7 @@ def _unheard(view: View, memory: Memory, policy: Policy) -> str:
     """A listed instance that does not report may hold a learner's log: it is given some time. One that was seen to be
     a learner is awaited as a voter is, unless the frozen logs prove that it has nothing more."""
     silent, waited = strangers(view), leaderless(view, memory)
-    unheard = {*silent, *_leavers(view)} - {view.o.me, *view.reports}
+    unheard = {*silent, *_leavers(view)} - view.inspected
     learners = [name for name in memory.cautions.last_learners if name in unheard]
     if learners and _may_gain(view, memory, policy):
         order = f"--lost {learners[0]}" if learners[0] in silent else "--yes"
@@ -276,7 +276,7 @@ def _fallen_silent(view: View, memory: Memory, policy: Policy) -> str:
 def awaited_for(view: View, more: set[str]) -> str:
     """Those of the holders of more data that are no voters, are silent, and may return; and the way out."""
     voters = {v.name for voters in view.voter_sets for v in voters}
-    silent = sorted(name for name in more - voters - view.reports.keys() if _may_return(view, name))
+    silent = sorted(name for name in more - voters - view.inspected if _may_return(view, name))
     if not silent:
         return ""
     way_out = f"--lost {silent[0]}" if silent[0] in strangers(view) else "--yes"

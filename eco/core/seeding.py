@@ -91,7 +91,7 @@ def departing(view: View) -> list[str]:
 def excused(view: View) -> frozenset[str]:
     """Whom an operator's order for a birth does without: silent ones, that no charter names."""
     named = {name for order in view.orders for name, incarnation in order.lost if not incarnation}
-    return frozenset(named - {*view.reports, view.o.me})
+    return frozenset(named - view.inspected)
 
 
 def names(instances: tuple[Instance, ...]) -> str:

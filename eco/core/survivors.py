@@ -154,10 +154,10 @@ def watch_for_originals(view: View, memory: Memory, policy: Policy) -> float:
 
 
 def strangers(view: View) -> list[str]:
-    """The listed instances that do not report, are no voters on record, and are not excused by a person."""
+    """The listed instances that tell nothing of their disks, are no voters on record, and are not excused."""
     voters = (v for voters in view.voter_sets for v in voters)
     there = {v.name for v in voters if view.evidence(v) is not Evidence.GONE}  # a new pod has the name of the old one
-    known = there | {view.o.me, *view.reports} | excused(view)
+    known = there | view.inspected | excused(view)
     instances = view.group.instances if view.group else ()
     return [i.name for i in instances if i.presence is Presence.PRESENT and i.name not in known]
 

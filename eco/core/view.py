@@ -169,6 +169,12 @@ class View:
         told = {name: sight.value for name, sight in self.o.peers.items() if isinstance(sight, Known)}
         return {name: replace(r, aside=self._ours(r.aside)) if r.aside else r for name, r in told.items()}
 
+    @cached_property
+    def inspected(self) -> frozenset[str]:
+        """Me, and the peers that tell what lies on their disks. One that cannot read its own says no more of it than a
+        silent one."""
+        return frozenset({self.o.me, *(name for name, report in self.reports.items() if report.incarnation)})
+
     def _ours(self, asides: tuple[DataSet, ...]) -> tuple[DataSet, ...]:
         """Without what a disk has kept of another cluster: its generations and terms compare with none of ours."""
         return tuple(s for s in asides if not self._is_another(s.registry_id))

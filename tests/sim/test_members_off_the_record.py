@@ -596,6 +596,39 @@ def test_a_learner_that_has_told_of_the_best_log_is_awaited_until_given_up(*, li
     told("abc", story, loses=not returns)
 
 
+@pytest.mark.parametrize("has_told", [True, False])
+@pytest.mark.parametrize("mended", [True, False])
+def test_a_learner_whose_disk_cannot_be_read_is_awaited_as_a_silent_one(*, has_told: bool, mended: bool) -> None:
+    async def story(stage: Stage) -> None:
+        if has_told:
+            learner, behind = await ahead_of_the_survivor(stage)
+        else:
+            cluster, behind = serving(stage), followers(stage)[0]
+            learner = await lasting_learner(stage)
+            await stage.for_seconds(20)
+            isolate(stage, behind.name)
+            await stage.for_seconds(12)
+            await stage.until(lambda _: holds(learner, cluster.committed), WELL, "in step", every=INSTANT)
+            destroy(stage, {*"abc"} - {behind.name})
+            stage.network.heal()
+            stage.store.recover()
+
+        learner.volume.trouble = "input/output error"
+        learner.kill_etcd()
+        learner.set_paused(paused=False)
+        await stage.for_seconds(LONG)
+        assert generations(stage) == [1]
+
+        if mended:
+            learner.volume.mend()
+        else:
+            learner.volume.files = None
+            await recover(stage, behind.name, learner.name)
+        await stage.until(founded(2), WELL, "recovered")
+
+    told("abc", story, loses=not mended)
+
+
 def test_who_was_removed_is_awaited_until_most_of_those_who_stay_hold_what_it_has_acknowledged() -> None:
     async def story(stage: Stage) -> None:
         await stage.for_seconds(60)
