@@ -1765,4 +1765,18 @@ FOUND = (
         "for go in (data.removing,)",
         "tests/core/test_lagging_records.py::test_a_removal_that_is_only_logged_does_not_hide_the_voters_before_it",
     ),
+    mutant(
+        "found: an unreadable disk has told of itself",
+        "eco/core/view.py",
+        "self.reports.items() if report.incarnation)",
+        "self.reports.items())",
+        "tests/sim/test_members_off_the_record.py::test_a_learner_whose_disk_cannot_be_read_is_awaited_as_a_silent_one",
+    ),
+    mutant(
+        "found: a lender that was seen counts as tried",
+        "eco/agent/restoring.py",
+        "        self._lenders = lenders\n",
+        "        self._lenders = lenders = lenders | self._lenders\n",
+        "tests/sim/test_lent_databases.py::test_a_log_that_was_given_up_while_its_lender_rebooted_is_tried_again",
+    ),
 )
