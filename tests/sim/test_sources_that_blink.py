@@ -525,6 +525,28 @@ def test_a_birth_does_without_who_is_leaving_at_a_persons_word_and_still_awaits_
     played(stage, story)
 
 
+def test_a_birth_does_not_do_without_who_turns_up_with_a_disk_that_cannot_be_read() -> None:
+    stage = Stage(SEED, "abc")
+    a, b, c = stage.machines.values()
+
+    async def story() -> None:
+        a.start_agent()
+        await stage.for_seconds(5)
+        await recover(stage, "a", birth_without=("c",))
+
+        c.volume.trouble = "input/output error"
+        c.start_agent()
+        await stage.for_seconds(5)
+        b.start_agent()
+        await stage.for_seconds(LONG)
+
+        assert not generations(stage)
+        c.volume.mend()
+        await stage.until(healthy("abc"), WELL, "born")
+
+    played(stage, story)
+
+
 def test_a_leader_that_cannot_burn_an_order_remembers_that_it_is_void() -> None:
     async def story(stage: Stage) -> None:
         await stage.until(lambda _: bool(stage.snapshots), WELL, "backed up")
