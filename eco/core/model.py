@@ -395,6 +395,8 @@ MEMBER = "member"
 """The place of the data set that etcd works on, within the data directory."""
 DATABASE = "snap/db"
 """The place of etcd's database within a data set."""
+UNREAD = "it cannot be read: "
+"""How the `damage` begins of a data set that the disk does not give: nothing is known of how far it reaches."""
 
 
 class DataSet(Struct, frozen=True):
@@ -412,6 +414,11 @@ class DataSet(Struct, frozen=True):
     last_index: int
     damage: str = ""
     registry_id: str = ""
+
+    @property
+    def is_unread(self) -> bool:
+        """Whether the disk does not give it, and it may reach anywhere."""
+        return self.damage.startswith(UNREAD)
 
 
 class Side(Struct, frozen=True):

@@ -303,7 +303,7 @@ def offered(disk: Disk, work: Work, number: int) -> Disk:
 
     last_term, last_index = reach(MEMBER, (disk.last_term, disk.last_index))
     reaches = ((s, reach(s.place, (s.last_term, s.last_index))) for s in disk.given_up)
-    aside = tuple(replace(s, last_term=term, last_index=index) for s, (term, index) in reaches if index)
+    aside = tuple(replace(s, last_term=term, last_index=index) for s, (term, index) in reaches if index or s.is_unread)
     return replace(disk, last_term=last_term, last_index=last_index, aside=aside)
 
 

@@ -9,13 +9,14 @@ What an etcd leaves that ends in its first moments is none: it held nothing wher
 from __future__ import annotations
 
 import logging
+import re
 from contextlib import suppress
 from typing import TYPE_CHECKING
 
 from msgspec import Struct
 from msgspec.structs import replace
 
-from eco.core.model import DATABASE, MEMBER, DataSet, Stamp
+from eco.core.model import DATABASE, MEMBER, UNREAD, DataSet, Stamp
 from eco.errors import Corrupt, Unavailable
 from eco.etcd import bolt, salvage, wal
 from eco.etcd.durable import exists
@@ -51,7 +52,7 @@ def look(old: Path, holder: str, known: Mapping[str, Aside], durable: Durable) -
     except FileNotFoundError:
         return {}
     except OSError as fault:
-        return dict(known) or {"": _unread(holder, "", fault)}
+        return {**known, "": _unread(holder, "", fault)}
     read = {name: aside for name, aside in known.items() if aside.read_of}
     return {name: read.get(name) or _read(old / name, holder, durable) for name in names}
 
@@ -81,7 +82,9 @@ def _read(path: Path, holder: str, durable: Durable) -> Aside:
 
 
 def _unread(holder: str, place: str, fault: OSError) -> Aside:
-    return Aside(DataSet(holder, place, 0, "", 0, 0, f"it cannot be read: {fault.strerror}"))
+    """Its name tells its generation, unless a person has given it another."""
+    named = re.match(r"\w+-g(\d{1,9})-", place)
+    return Aside(DataSet(holder, place, int(named[1]) if named else 0, "", 0, 0, f"{UNREAD}{fault.strerror}"))
 
 
 def _remembered(file: Path) -> Aside | None:

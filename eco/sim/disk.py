@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING, Protocol
 from msgspec.structs import replace
 
 from eco.agent.cautions import NONE
-from eco.core.model import MEMBER, Data, DataSet, Disk, Restored, Stamp
+from eco.core.model import MEMBER, UNREAD, Data, DataSet, Disk, Restored, Stamp
 from eco.errors import Bug, Corrupt, Unavailable
 
 if TYPE_CHECKING:
@@ -39,6 +39,8 @@ class Aside:
     files: Files
     cluster: str
     registry_id: str
+    trouble: str = ""
+    """What the system says to whoever reads it."""
 
 
 @dataclass(eq=False)
@@ -284,7 +286,9 @@ class Directory:
     def _set_asides(self, volume: Volume, stamp: Stamp) -> tuple[DataSet, ...]:
         mine = (stamp.cluster, stamp.registry_id)
         return tuple(
-            replace(
+            DataSet(self.host.name, aside.data.place, aside.data.generation, "", 0, 0, UNREAD + aside.trouble)
+            if aside.trouble
+            else replace(
                 aside.data,
                 damage="it cannot be read" if aside.files.rotten else aside.data.damage,
                 registry_id=aside.registry_id,

@@ -11,9 +11,11 @@ from typing import TYPE_CHECKING, Any
 import pytest
 from msgspec.structs import replace
 
+from eco.core.claims import obstacle_to_claim
 from eco.core.decision import Memory, Situation
 from eco.core.model import (
     MEMBER,
+    UNREAD,
     ArchiveView,
     Beat,
     Cluster,
@@ -25,10 +27,11 @@ from eco.core.model import (
     Order,
     Origin,
     Snapshot,
+    Work,
 )
 from eco.core.sight import Known
 from eco.core.steps import Burn, Found, Freeze, Hold, Release, Restore, SetAside, Start, Swap
-from eco.core.survivors import data_sets
+from eco.core.survivors import data_sets, offered
 from eco.core.tick import tick
 from eco.core.vetting import vet
 from eco.core.view import Evidence, View
@@ -216,6 +219,17 @@ def test_a_data_set_that_was_set_aside_is_begun_from() -> None:
     assert refused(foundation(), o) == "I1: another log reaches further"
 
     assert isinstance(settled(scene(ready(), {"b": nothing("b"), "c": None}, gone=("c",))).step, Found)
+
+
+def test_an_old_data_set_that_cannot_be_read_is_awaited_unless_nothing_is_missing() -> None:
+    unread = (DataSet("b", "old", 1, "", 0, 0, f"{UNREAD}Input/output error"),)
+    holds_for(scene(ready(), {"b": nothing("b", aside=unread), "c": None}, gone=("c",)), "eco/old/old of b")
+    own = replace(ready(), aside=unread)
+    holds_for(scene(own, {"b": nothing("b"), "c": None}, gone=("c",)), "eco/old/old of a")
+    assert offered(own, Work(), 2).aside == unread, "the peers are told of it"
+
+    whole = says("b", Holding.HOLDING, frozen=2, aside=unread)
+    assert not obstacle_to_claim(View(scene(ready(), {"b": whole, "c": None}, gone=("c",))), WATCHED, POLICY)
 
 
 def test_where_nothing_is_left_of_the_newest_generation_the_voters_of_the_earlier_are_awaited() -> None:

@@ -327,7 +327,7 @@ def test_an_old_data_set_that_cannot_be_read_is_told(data: EtcdDirectory) -> Non
     log.unlink()
     (place / "log").rename(log)
 
-    assert (aside.place, aside.damage[:18]) == (place.name, "it cannot be read:")
+    assert (aside.place, aside.generation, aside.damage[:18]) == (place.name, 3, "it cannot be read:")
     assert [each.damage for each in data.look(running=False).aside] == [""]
 
 
@@ -340,6 +340,18 @@ def test_old_data_sets_that_cannot_be_listed_are_not_taken_for_none(data: EtcdDi
 
     assert aside.damage.startswith("it cannot be read:")
     assert data.look(running=False).aside == ()
+
+
+def test_those_that_were_listed_before_are_not_taken_for_all(data: EtcdDirectory) -> None:
+    data.stamp("test", replace(OLD, pledge=None, side=None))
+    write_member(data.path, "a1", "c1")
+    data.set_aside("aside", "damaged", replace(THEN, generation=0))
+    (known,) = data.look(running=False).aside
+    old = data.path / "eco" / "old"
+    old.rename(data.path / "away")
+    old.symlink_to(old)
+
+    assert [each == known or each.is_unread for each in data.look(running=False).aside] == [True, True]
 
 
 @pytest.mark.parametrize("foreign", [{"cluster": "other"}, {"registry_id": "other"}])

@@ -458,6 +458,36 @@ def test_data_that_was_set_aside_counts_trace05() -> None:
     assert generations(told("abc", story, loses=True)) == [1, 2]
 
 
+@pytest.mark.parametrize("mended", [True, False])
+def test_data_that_was_set_aside_and_cannot_be_read_is_awaited(*, mended: bool) -> None:
+    """It was set aside to join a generation that is lost before its first snapshot: an older snapshot is left."""
+
+    async def story(stage: Stage) -> None:
+        await stage.for_seconds(100)
+        await leave_only(stage, "de")
+        await stage.until(founded(2), WELL, "founded", every=INSTANT)
+        founder = stage.machines[stage.judge.charters[2].by]
+        (joining,) = {*stage.machines.values()} - {founder}
+        stage.store.upload = WELL
+        await stage.until(lambda _: bool(joining.volume.asides), WELL, "set aside", every=INSTANT)
+        ((place, aside),) = joining.volume.asides.items()
+        aside.trouble = "Input/output error"
+        destroy(stage, founder.name)
+        await stage.for_seconds(2 * LONG)
+        assert generations(stage) == [1, 2]
+        assert f"awaiting eco/old/{place} of {joining.name}" in stage.scene()
+
+        if mended:
+            aside.trouble = ""
+        else:
+            joining.volume.asides.clear()
+
+        await stage.until(founded(3), WELL, "founded")
+        assert (stage.judge.charters[3].source == place) is mended
+
+    told("abcde", story, loses=True)
+
+
 def test_where_a_generation_died_at_birth_the_voters_before_it_are_awaited_trace06() -> None:
     """Who founded generation 2 is destroyed before it served; the other survivor is off; a newcomer has a snapshot."""
 
