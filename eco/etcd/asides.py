@@ -37,12 +37,14 @@ _LONGEST = 1 << 20
 
 class Aside(Struct, frozen=True):
     """A data set that was set aside, and the cluster and registry it is of. `read_of` are the names, sizes,
-    times and inodes of the files that were read."""
+    times and inodes of the files that were read. `partly`: the disk did not give its database, and its log counts
+    alone."""
 
     data: DataSet
     cluster: str = ""
     registry_id: str = ""
     read_of: tuple[tuple[str, int, int, int], ...] = ()
+    partly: bool = False
 
 
 def look(old: Path, holder: str, known: Mapping[str, Aside], durable: Durable) -> dict[str, Aside]:
@@ -76,6 +78,8 @@ def _read(path: Path, holder: str, durable: Durable) -> Aside:
         aside = replace(_judged(path, holder, stamp.read_bytes() if exists(stamp) else b""), read_of=read_of)
     except OSError as fault:
         return _unread(holder, path.name, fault)
+    if aside.partly:
+        return aside
     with suppress(Unavailable):  # on a full or read-only disk it is read again by the next agent
         durable.replace("reach", path / _REACH, dump(aside))
     return aside
@@ -102,10 +106,12 @@ def _judged(path: Path, holder: str, raw: bytes) -> Aside:
     log, database = wal.read(path / MEMBER / "wal"), path / MEMBER / DATABASE
     if is_unbegun(log, database) or not (wal.segments_if_any(path / MEMBER / "wal") or has_lived(database)):
         return Aside(DataSet(holder, path.name, 0, "", 0, 0))
+    partly = False
     try:
         read = bolt.read(database)
     except (OSError, Corrupt) as fault:
         _logger.debug("The log of %s counts alone: %s", path, fault)
+        partly = not isinstance(fault, Corrupt | FileNotFoundError)
     else:
         log = log if salvage.is_anothers(log, read) else salvage.reaching(path / MEMBER / "wal", log, read)
     data = DataSet(holder, path.name, 0, "", log.last_term, log.last_index, log.damage)
@@ -118,4 +124,4 @@ def _judged(path: Path, holder: str, raw: bytes) -> Aside:
     data = replace(data, generation=stamp.generation, incarnation=stamp.incarnation)
     if not log.damage and "" not in (stamp.cluster_id, log.cluster_id) and stamp.cluster_id != log.cluster_id:
         data = replace(data, damage=f"its log is of cluster {log.cluster_id}, its stamp of {stamp.cluster_id}")
-    return Aside(data, stamp.cluster, stamp.registry_id)
+    return Aside(data, stamp.cluster, stamp.registry_id, partly=partly)

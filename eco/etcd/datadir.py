@@ -169,7 +169,7 @@ class EtcdDirectory:
             volume=self._volume(),
             size=self._holdings.size() if running else 0,
             peer_urls=found.peer_urls,
-            aside=self._set_asides(stamp),
+            aside=self._set_asides(stamp, running=running),
             restored=self._restored(stamp),
             committed=found.committed,
             removed=found.removed,
@@ -386,9 +386,13 @@ class EtcdDirectory:
             self._device = (device, identity(self.path))
         return self._device[1]
 
-    def _set_asides(self, stamp: Stamp) -> tuple[DataSet, ...]:
-        """The data sets below `eco/old/` that hold anything, of my cluster and registry as far as either is known."""
-        self._asides = asides.look(self._old, self._me, self._asides, self._durable)
+    def _set_asides(self, stamp: Stamp, *, running: bool) -> tuple[DataSet, ...]:
+        """The data sets below `eco/old/` that hold anything, of my cluster and registry as far as either is known.
+
+        What was read only in part is read again, but not beside an etcd that runs: that takes seconds.
+        """
+        known = {name: aside for name, aside in self._asides.items() if running or not aside.partly}
+        self._asides = asides.look(self._old, self._me, known, self._durable)
         mine = (stamp.cluster, stamp.registry_id)
         return tuple(
             replace(aside.data, registry_id=aside.registry_id)

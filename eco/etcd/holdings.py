@@ -136,14 +136,15 @@ class Holdings:
 
     def _judged(self, state: object, log: wal.Log) -> Findings:
         """Hold the log against the database. One that cannot be read is etcd's to judge; but it would take none for an
-        empty one."""
+        empty one. What the disk did not give is asked for again at the next look."""
         try:
             there = exists(self._database) and self._database.stat().st_size > 0
             read = bolt.read(self._database) if there else bolt.Database(revision=1)
             useless = not read.consistent_index or bolt.is_foreign(read, log.member_id)
         except (OSError, Corrupt) as fault:
             _logger.debug("%s is not read: %s", self._database, fault)
-            return Findings(state, log, changing=_changing(log, bolt.Database(revision=1)))
+            lasting = state if isinstance(fault, Corrupt) else None
+            return Findings(lasting, log, changing=_changing(log, bolt.Database(revision=1)))
         if useless and not log.damage:
             log = replace(log, damage=self._bereft())
         if salvage.is_anothers(log, read):
@@ -161,9 +162,12 @@ class Holdings:
         """A recovery can use a database that a leader has sent, although the log does not tell of it yet."""
         lasts = [(found.log.last_term, found.log.last_index)]
         for path in self._database.parent.glob(f"*{SENT}"):
-            with suppress(OSError, Corrupt):
-                sent = bolt.check(path)
-                lasts.append((sent.term, sent.consistent_index))
+            try:
+                with suppress(Corrupt):
+                    sent = bolt.check(path)
+                    lasts.append((sent.term, sent.consistent_index))
+            except OSError:
+                found = replace(found, state=None)
         term, index = max(lasts)
         return replace(found, log=replace(found.log, last_term=term, last_index=index))
 

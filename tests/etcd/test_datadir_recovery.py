@@ -282,6 +282,42 @@ def test_what_was_set_aside_reaches_as_far_as_its_own_database(whose: str, reach
     assert [(aside.last_term, aside.last_index) for aside in data.look(running=False).aside] == [(2, reach)]
 
 
+def failing(*_: object) -> bytes:
+    raise OSError(errno.EIO, os.strerror(errno.EIO))
+
+
+@pytest.mark.parametrize("name", ["db", f"{25:016x}.snap.db"])
+def test_a_database_that_could_not_be_read_for_a_moment_is_read_again(
+    name: str, data: EtcdDirectory, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    data.stamp("test", OLD)
+    write_member(data.path, "a1", "c1")
+    (data.path / "member" / "snap" / "db").unlink()
+    (data.path / "member" / "snap" / name).write_bytes(database(25, members=(Member("a1", "a", ()),), term=2))
+    with monkeypatch.context() as disk:
+        disk.setattr(os, "pread", failing)
+        assert data.look(running=False).last_index == 1
+
+    assert data.look(running=False).last_index == 25
+
+
+@pytest.mark.parametrize("restarts", [False, True])
+def test_an_old_database_that_could_not_be_read_for_a_moment_is_read_again(
+    data: EtcdDirectory, monkeypatch: pytest.MonkeyPatch, *, restarts: bool
+) -> None:
+    data.stamp("test", OLD)
+    write_member(data.path, "a1", "c1")
+    (data.path / "member" / "snap" / "db").write_bytes(database(25, members=(Member("a1", "a", ()),), term=2))
+    data.set_aside("aside", "damaged", replace(THEN, generation=0))
+    with monkeypatch.context() as disk:
+        disk.setattr(os, "pread", failing)
+        assert [aside.last_index for aside in data.look(running=False).aside] == [1]
+    if restarts:
+        data.close()
+
+    assert [aside.last_index for aside in data.look(running=False).aside] == [25]
+
+
 def test_data_sets_that_were_set_aside_are_told_with_their_ends(data: EtcdDirectory) -> None:
     data.stamp("test", replace(OLD, pledge=None, side=None))
     write_member(data.path, "a1", "c1")
