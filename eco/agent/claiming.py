@@ -105,7 +105,8 @@ class Claiming(Struct, frozen=True):
             raise Refused("nothing is restored beside an etcd that runs, or at an address that is not known")
         side = _side(step, disk, o, self.world.drawn)
         peer_url = _address(side, o)
-        if side == disk.stamp.side and disk.restored is not None and disk.restored.peer_url == peer_url:
+        ready = disk.restored if side == disk.stamp.side else None
+        if ready is not None and ready.peer_url == peer_url and not o.work.may_better(side, ready):
             return "it is ready"
         if side != disk.stamp.side:
             await self.world.restoring.end()

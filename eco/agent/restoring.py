@@ -175,14 +175,14 @@ class Restoring:
         self._lenders: set[str] = set()
         """The peers that offered a database at the last look."""
         self._in_vain: set[str] = set()
-        """Those that did so when my log was tried, and gave nothing."""
+        """Those that did so when my log was tried."""
 
     @property
     def work(self) -> Work:
         """How far it is. A bug in the work is raised here."""
         if self._task is not None and self._task.done() and not self._task.cancelled():
             self._task.result()
-        return self._work
+        return replace(self._work, untried=not self._lenders <= self._in_vain)
 
     def reconsider(self, lenders: set[str]) -> None:
         """Let my log count again where one of these peers, who have databases, was away when it gave nothing."""
@@ -243,16 +243,17 @@ class Restoring:
         return None if extracted.db.is_relative_to(member) else extracted.db
 
     async def _run(self, job: Job, lenders: set[str]) -> None:
+        tried = lenders if job.side.source == MEMBER else set()
         try:
             await self._make(job)
         except Corrupt as fault:
-            if job.side.source == MEMBER:
-                self._in_vain |= lenders
+            self._in_vain |= tried
             hopeless = {**self._work.hopeless, job.side.source: str(fault)}
             self._work = replace(self._work, busy=False, hopeless=hopeless)
         except (Unavailable, Refused) as trouble:
             self.fail(job.side.number, job.side.source, trouble)
         else:
+            self._in_vain |= tried
             self._failures = 0
             self._work = replace(self._work, busy=False, failed="", stage="ready", fraction=1.0)
         self._ended()
@@ -293,8 +294,10 @@ class Restoring:
             dropped="; ".join(filter(None, (dropped, made.because if dropped or lossy != made.bumped else ""))),
             term=told.term,
         )
+        gave = {source: last for source, last in self._work.gave.items() if source != job.side.source}
         if dropped:
-            self._work = replace(self._work, gave={**self._work.gave, job.side.source: (restored.term, restored.index)})
+            gave[job.side.source] = (restored.term, restored.index)
+        self._work = replace(self._work, gave=gave)
         self._tell("sync", 0.0)
         await in_thread("flushing", self._seal, place, made.member, restored)
 

@@ -574,7 +574,7 @@ class Work(Struct, frozen=True):
     `not_before` when it may be tried again; `hopeless` names the sources (places, keys) that gave nothing so far.
     `gave` has the term and index of the last entry that came of a data set, where its log promised more.
     `borrows` is the database that the source awaits, since `asked_at`; `lent` are the keys under which mine was stored
-    for another's log, "" where it cannot be.
+    for another's log, "" where it cannot be. `untried`: a peer offers a database, and was away when my log was tried.
     """
 
     number: int = 0
@@ -589,6 +589,11 @@ class Work(Struct, frozen=True):
     borrows: Loan | None = None
     asked_at: float = 0.0
     lent: tuple[str, ...] = ()
+    untried: bool = False
+
+    def may_better(self, side: Side, restored: Restored) -> bool:
+        """Whether my log may give more than was made ready of it, as a lender has come since."""
+        return self.untried and side.source == MEMBER and restored.dropped != ""
 
     @property
     def is_lending(self) -> bool:

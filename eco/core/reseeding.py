@@ -310,7 +310,8 @@ def make_ready(view: View, source: DataSet | Snapshot, why: str, *, bump: bool) 
 
 def _fits(view: View, side: Side, restored: Restored, source: DataSet | Snapshot) -> bool:
     same = side.number == restored.number == view.next_number and side.source == reference(source)
-    return same and restored.peer_url == view.o.peer_url and not (view.disk and view.disk.outgrown)
+    stale = (view.disk is not None and view.disk.outgrown) or view.o.work.may_better(side, restored)
+    return same and restored.peer_url == view.o.peer_url and not stale
 
 
 def _founding(view: View, side: Side, restored: Restored, source: DataSet | Snapshot, why: str) -> Found:

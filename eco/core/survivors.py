@@ -296,6 +296,8 @@ def offered(disk: Disk, work: Work, number: int) -> Disk:
     gave = {**work.gave, **dict.fromkeys(work.hopeless, (0, 0))} if work.number == number else {}
     if side is not None and restored is not None and restored.dropped and restored.number == number:
         gave[side.source] = (restored.term, restored.index)
+    if work.untried:
+        gave.pop(MEMBER, None)
 
     def reach(place: str, last: tuple[int, int]) -> tuple[int, int]:
         term, index = gave.get(place, last)

@@ -125,6 +125,8 @@ class Files:
     """It is the database alone that is rotten: with another one its log can be applied."""
     begins: int = 0
     """The raft index that such another one must have come to: the log lacks what was before."""
+    outdated: Entry | None = None
+    """Its database was set back to this entry, from which its log does not go on."""
     garbled: bool = False
     """Its database holds the whole log, and a record that etcd dies of: so does whatever is made of it."""
     altered: bool = False

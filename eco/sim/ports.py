@@ -486,6 +486,10 @@ class StageTools(Port):
         progress("copy", 0.5)
         await asyncio.sleep(self._stage.rng.uniform(0.3, 6.0))
         self._machine.alive()
+        if files is not None and files.log is not None and files.outdated is not None and spare is None:
+            kept, last = files.outdated.index, files.log.index
+            _write(into / "db", self._stage.new_database(files.outdated))
+            return Extracted(into / "db", How.RAW, files.log.term, last, kept, (kept + 1, last), "the log is dropped")
         if files is None or files.log is None or (files.rotten and not self._goes_on(files, spare)):
             raise Corrupt("nothing can be read of it")
         log, dropped, because = files.log, None, ""

@@ -334,6 +334,29 @@ def test_a_log_that_was_given_up_is_tried_again_when_somebody_comes_who_has_a_da
     told("abcd", story)
 
 
+@pytest.mark.parametrize("reboots", [False, True])
+def test_a_log_that_gave_only_its_outdated_database_is_tried_again_for_a_lender(*, reboots: bool) -> None:
+    async def story(stage: Stage) -> None:
+        await stage.for_seconds(20)
+        early = serving(stage).committed
+        longest, removed = await bereave_beside_a_removed_member(stage, lambda each: each.lose_power())
+        assert longest.volume.files is not None
+        longest.volume.files.outdated = early
+        await stage.until(lambda _: f"{removed.name}, which was removed" in said(longest), WELL, "given up")
+        await stage.for_seconds(20)
+        assert longest.volume.sides[2].restored is not None
+        if reboots:
+            longest.lose_power()
+            longest.power_on()
+
+        removed.power_on()
+
+        await stage.until(founded(2), WELL, "founded")
+        assert stage.judge.charters[2].by == longest.name
+
+    told("abcd", story, snapshots_every=0)
+
+
 def test_a_log_that_was_given_up_while_its_lender_rebooted_is_tried_again() -> None:
     async def story(stage: Stage) -> None:
         longest, removed = await bereave_beside_a_removed_member(stage, lambda each: each.set_paused(paused=True))
