@@ -1779,4 +1779,32 @@ FOUND = (
         "        self._lenders = lenders = lenders | self._lenders\n",
         "tests/sim/test_lent_databases.py::test_a_log_that_was_given_up_while_its_lender_rebooted_is_tried_again",
     ),
+    mutant(
+        "found: a log that gave too little stays short",
+        "eco/core/survivors.py",
+        "    if work.untried:\n",
+        "    if False:\n",
+        "tests/sim/test_lent_databases.py::test_a_log_that_gave_only_its_outdated_database_is_tried_again_for_a_lender[False]",
+    ),
+    mutant(
+        "found: old data that cannot be read is nothing",
+        "eco/core/claims.py",
+        "        or _unread_asides(view, memory, policy)\n",
+        "",
+        "tests/sim/test_traces_of_recoveries.py::test_data_that_was_set_aside_and_cannot_be_read_is_awaited",
+    ),
+    mutant(
+        "found: a failed read is remembered",
+        "eco/etcd/holdings.py",
+        "state if isinstance(fault, Corrupt) else None",
+        "state",
+        "tests/etcd/test_datadir_recovery.py::test_a_database_that_could_not_be_read_for_a_moment_is_read_again",
+    ),
+    mutant(
+        "found: a birth does without an unreadable disk",
+        "eco/core/seeding.py",
+        "view.inspected if view.charter is not None else",
+        "view.inspected if True else",
+        "tests/sim/test_sources_that_blink.py::test_a_birth_does_not_do_without_who_turns_up_with_a_disk_that_cannot_be_read",
+    ),
 )
