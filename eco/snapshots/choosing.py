@@ -80,9 +80,9 @@ def by_revision(view: ArchiveView, revision: int) -> Snapshot:
 
 
 def by_time(view: ArchiveView, at: datetime) -> Snapshot:
-    """The last one taken at this time or before. Raises `Refused`."""
+    """The last one taken at this time or before, in whole seconds as the list shows them. Raises `Refused`."""
     dated = [(when, rank, each) for rank, each in enumerate(view.snapshots) if (when := taken(each)) is not None]
-    found = [entry for entry in dated if entry[0] <= at]
+    found = [entry for entry in dated if entry[0].replace(microsecond=0) <= at]
     if not found:
         undated = len(view.snapshots) - len(dated)
         unknown = f"; of {undated} nobody wrote down when they were taken" if undated else ""

@@ -90,6 +90,13 @@ def test_by_time_it_is_the_last_one_taken_by_then_in_utc_unless_it_says(at: str,
     assert choosing.by_time(VIEW, choosing.instant(at)) is expected
 
 
+def test_the_time_that_the_list_shows_of_a_snapshot_chooses_that_one() -> None:
+    late = replace(LATE, taken_at="2026-03-01T14:00:00.870+00:00")
+    view = ArchiveView((EARLY, late))
+    assert choosing.by_time(view, choosing.instant("2026-03-01 14:00:00")) is late
+    assert choosing.by_time(view, choosing.instant("2026-03-01 13:59:59")) is EARLY
+
+
 def test_what_has_no_time_is_never_chosen_by_time_and_that_is_said() -> None:
     with pytest.raises(Refused, match="of 1 nobody wrote down when they were taken"):
         choosing.by_time(VIEW, choosing.instant("2026-02-28"))
