@@ -21,3 +21,12 @@ async def test_a_cluster_ends_with_its_directory(tmp_path: Path) -> None:
 
     async with asyncio.timeout(30):
         await supervised
+
+
+def test_a_cluster_whose_nodes_were_all_terminated_can_be_started_to_add_others(tmp_path: Path) -> None:
+    home = Home(tmp_path)
+    group.write(home.group_file, home.found(1, "127.70.0.1").without("n1"))
+
+    starting.prepare(home, 3, "127.70.0.1", fresh=False, plain=False)
+
+    assert home.listing() == group.Listing(1, ())

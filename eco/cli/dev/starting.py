@@ -47,7 +47,7 @@ def prepare(home: Home, size: int, base: str, *, fresh: bool, plain: bool) -> No
         listing = home.found(size, base, plain=plain)
     for instance in listing.instances:
         home.furnish(instance)
-    if home.papers.is_dir():
+    if home.papers.is_dir() and listing.instances:
         config = load(home.node(listing.instances[0].name).config)
         asyncio.run(issue(config, ME, Role.OPERATOR, DAYS, home.papers))
 
