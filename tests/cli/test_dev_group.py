@@ -158,6 +158,12 @@ def test_only_one_supervisor_holds_a_directory(home: Home) -> None:
         pass
 
 
+def test_newcomers_begin_at_the_first_address_where_every_node_was_terminated(home: Home) -> None:
+    group.write(home.group_file, home.found(1, "127.70.0.1").without("n1"))
+
+    assert [each.address for each in home.newcomers(["n1"])] == ["127.70.0.1"]
+
+
 def test_clearing_deletes_the_cluster_and_nothing_else(home: Home) -> None:
     home.found(2, "127.70.0.1")
     (home.root / "mine.txt").write_text("keep")

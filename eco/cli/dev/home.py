@@ -1,6 +1,7 @@
 """The directory of a dev cluster: where everything lies, and what is written into it.
 
 - `group.yaml`: who is in the group (`group`)
+- `first.address`: where the cluster began, for newcomers when nobody is left
 - `store/`: the shared store
 - `lock`, `control.sock`: held by the one supervisor; how to talk to it
 - `dev.log`: what a detached supervisor said
@@ -107,6 +108,11 @@ class Home(Struct, frozen=True):
         return self.root / "group.yaml"
 
     @property
+    def first_address(self) -> Path:
+        """The address at which the cluster began."""
+        return self.root / "first.address"
+
+    @property
     def store(self) -> Path:
         """The shared store's directory."""
         return self.root / "store"
@@ -166,6 +172,7 @@ class Home(Struct, frozen=True):
             self.papers.mkdir(mode=0o700, exist_ok=True)
         listing = group.Listing(size, places.row(size, base))
         self.store.mkdir(mode=0o700, exist_ok=True)
+        self.first_address.write_text(base)
         group.write(self.group_file, listing)
         for instance in listing.instances:
             self.furnish(instance)
@@ -177,6 +184,8 @@ class Home(Struct, frozen=True):
         there = self.listing().instances
         _check_newcomers(names, [each.name for each in there])
         base = places.lowest(each.address for each in there)
+        if not there and self.first_address.exists():
+            base = self.first_address.read_text().strip()
         if not names:
             used = {home.name for home in self.nodes()} | {each.name for each in there}
             last = max((int(each[1:]) for each in used if each[:1] == "n" and each[1:].isdecimal()), default=0)
@@ -199,7 +208,7 @@ class Home(Struct, frozen=True):
             shutil.rmtree(home.root)
         for directory in (self.store, self.papers):
             shutil.rmtree(directory, ignore_errors=True)
-        for path in (self.group_file, self.log):
+        for path in (self.group_file, self.first_address, self.log):
             path.unlink(missing_ok=True)
 
 
