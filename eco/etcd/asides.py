@@ -73,16 +73,23 @@ def _read(path: Path, holder: str, durable: Durable) -> Aside:
         segments = wal.segments_if_any(path / MEMBER / "wal")
         read_of = tuple(map(version, (*segments, *([stamp] if exists(stamp) else []))))
         remembered = _remembered(path / _REACH)
-        if remembered is not None and remembered.read_of == read_of and remembered.data.place == path.name:
+        if remembered is not None and remembered.read_of == read_of and _stands(remembered, path):
             return replace(remembered, data=replace(remembered.data, holder=holder))
         aside = replace(_judged(path, holder, stamp.read_bytes() if exists(stamp) else b""), read_of=read_of)
     except OSError as fault:
         return _unread(holder, path.name, fault)
-    if aside.partly:
-        return aside
     with suppress(Unavailable):  # on a full or read-only disk it is read again by the next agent
         durable.replace("reach", path / _REACH, dump(aside))
     return aside
+
+
+def _stands(remembered: Aside, path: Path) -> bool:
+    """Whether it is of this place, and the log has no more to be held against than it had then."""
+    if remembered.partly:
+        with suppress(OSError, Corrupt):
+            bolt.read(path / MEMBER / DATABASE)
+            return False
+    return remembered.data.place == path.name
 
 
 def _unread(holder: str, place: str, fault: OSError) -> Aside:

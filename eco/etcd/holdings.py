@@ -59,11 +59,12 @@ class Holdings:
     def __init__(self, path: Path) -> None:
         self._path = path
         self._database = path / DATABASE
-        self._found = Findings()
+        self._read = self._found = Findings()
+        """What the log says alone, which takes seconds to read; and held against the database."""
 
     def forget(self) -> None:
         """Another data set lies there now."""
-        self._found = Findings()
+        self._read = self._found = Findings()
 
     def is_there(self) -> bool:
         """Whether the log has any segment."""
@@ -110,8 +111,10 @@ class Holdings:
                 return Data.ABSENT, self._found
             files = (*segments, *([self._database] if exists(self._database) else []))
             state = (whole, *map(version, files))
+            if state != self._read.state:
+                self._read = Findings(state, wal.read(directory, whole=whole))
             if state != self._found.state:
-                self._found = self._judged(state, wal.read(directory, whole=whole))
+                self._found = self._judged(state, self._read.log)
                 self._found = self._with_sent(self._found) if whole else self._found
             if is_unbegun(self._found.log, self._database):
                 return Data.ABSENT, Findings()

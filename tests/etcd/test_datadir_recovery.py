@@ -318,6 +318,27 @@ def test_an_old_database_that_could_not_be_read_for_a_moment_is_read_again(
     assert [aside.last_index for aside in data.look(running=False).aside] == [25]
 
 
+@pytest.mark.parametrize(("aside", "restarts"), [(False, False), (True, False), (True, True)])
+def test_a_log_is_not_read_again_at_every_look_while_its_database_cannot_be(
+    data: EtcdDirectory, monkeypatch: pytest.MonkeyPatch, *, aside: bool, restarts: bool
+) -> None:
+    data.stamp("test", OLD)
+    write_member(data.path, "a1", "c1")
+    if aside:
+        data.set_aside("aside", "damaged", replace(THEN, generation=0))
+    monkeypatch.setattr(os, "pread", failing)
+    first = data.look(running=False)
+
+    (segment,) = data.path.rglob("*.wal")
+    was = segment.stat()
+    segment.write_bytes(b"\xff" * was.st_size)  # only who reads it finds out
+    os.utime(segment, ns=(was.st_atime_ns, was.st_mtime_ns))
+    if restarts:
+        data.close()
+
+    assert data.look(running=False) == first
+
+
 def test_data_sets_that_were_set_aside_are_told_with_their_ends(data: EtcdDirectory) -> None:
     data.stamp("test", replace(OLD, pledge=None, side=None))
     write_member(data.path, "a1", "c1")
