@@ -75,10 +75,10 @@ def obstacle_to_source(view: View, memory: Memory, policy: Policy) -> str:
         or _removed(view, memory, policy)
         or _unheard(view, memory, policy)
         or _fallen_silent(view, memory, policy)
-        or _unread_asides(view, memory, policy)
         or _sign_of_life(view, memory, policy)
         or _earlier(view)
         or _unread(view, memory)
+        or _unread_asides(view, memory, policy)
         or _forced_beside(view)
         or _rolled_back(view)
         or _forgotten(view, memory)
@@ -276,13 +276,13 @@ def _fallen_silent(view: View, memory: Memory, policy: Policy) -> str:
 
 def _unread_asides(view: View, memory: Memory, policy: Policy) -> str:
     """What was set aside, and cannot be read, may be the longest log; unless it is of an earlier generation."""
-    source = best(view)
-    if source is None or not _may_gain(view, memory, policy) or any(order.accept_data_loss for order in view.orders):
+    if not _may_gain(view, memory, policy) or any(order.accept_data_loss for order in view.orders):
         return ""
+    reached = source.generation if (source := best(view)) is not None else 0
     held = {view.o.me: view.disk.aside if view.disk else ()} | {name: r.aside for name, r in view.reports.items()}
     for name, asides in sorted(held.items()):
         for aside in asides:
-            if aside.is_unread and not 0 < aside.generation < source.generation:
+            if aside.is_unread and not 0 < aside.generation < reached:
                 way_out = "see to that, or move it away to go on without"
                 return f"awaiting eco/old/{aside.place} of {name}, which may hold more ({aside.damage}): {way_out}"
     return ""

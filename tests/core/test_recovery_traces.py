@@ -232,6 +232,12 @@ def test_an_old_data_set_that_cannot_be_read_is_awaited_unless_nothing_is_missin
     assert not obstacle_to_claim(View(scene(ready(), {"b": whole, "c": None}, gone=("c",))), WATCHED, POLICY)
 
 
+def test_an_old_data_set_that_cannot_be_read_is_named_where_it_is_all_that_is_left() -> None:
+    unread = (DataSet("b", "old", 1, "", 0, 0, f"{UNREAD}Permission denied"),)
+
+    holds_for(scene(bare(), {"b": nothing("b", aside=unread), "c": nothing("c")}), "eco/old/old of b")
+
+
 def test_where_nothing_is_left_of_the_newest_generation_the_voters_of_the_earlier_are_awaited() -> None:
     """6. c founded generation 2 and is gone; d, of generation 1, is cut off with w; a is new and has a snapshot."""
     side, restored = made_ready(3, SNAPSHOT.key, Origin.SNAPSHOT)
