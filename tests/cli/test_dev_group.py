@@ -164,6 +164,14 @@ def test_newcomers_begin_at_the_first_address_where_every_node_was_terminated(ho
     assert [each.address for each in home.newcomers(["n1"])] == ["127.70.0.1"]
 
 
+def test_a_first_address_that_is_none_is_named(home: Home) -> None:
+    group.write(home.group_file, home.found(1, "127.70.0.1").without("n1"))
+    home.first_address.write_text("elsewhere")
+
+    with pytest.raises(EcoError, match=r"first\.address holds no address"):
+        home.newcomers(["n1"])
+
+
 def test_clearing_deletes_the_cluster_and_nothing_else(home: Home) -> None:
     home.found(2, "127.70.0.1")
     (home.root / "mine.txt").write_text("keep")

@@ -183,9 +183,7 @@ class Home(Struct, frozen=True):
         nothing. Raises `EcoError` unless all of them can be added."""
         there = self.listing().instances
         _check_newcomers(names, [each.name for each in there])
-        base = places.lowest(each.address for each in there)
-        if not there and self.first_address.exists():
-            base = self.first_address.read_text().strip()
+        base = places.lowest(each.address for each in there) if there else self._began_at()
         if not names:
             used = {home.name for home in self.nodes()} | {each.name for each in there}
             last = max((int(each[1:]) for each in used if each[:1] == "n" and each[1:].isdecimal()), default=0)
@@ -194,6 +192,12 @@ class Home(Struct, frozen=True):
         for name in names:
             placed.append(places.vacant(name, base, len(placed), placed))
         return tuple(placed[len(there) :])
+
+    def _began_at(self) -> str:
+        try:
+            return places.lowest(self.first_address.read_text().split() if self.first_address.exists() else ())
+        except (OSError, ValueError) as fault:
+            raise EcoError(f"{self.first_address} holds no address: write one there, or delete it") from fault
 
     def furnish(self, instance: Instance) -> None:
         """Make the node's directory and its configuration, unless it has one."""
