@@ -387,7 +387,7 @@ class S3Store:
         versions: dict[str, list[dict[str, Any]]] = {}
         further: dict[str, str] = {}
         while True:
-            untold = () if further else _UNTOLD  # half a list is none
+            untold = () if further or self._first else _UNTOLD  # half a list is none, nor one that takes versions back
             answer = await self._ask("list_object_versions", *untold, Prefix=prefix, MaxKeys=self.page, **further)
             for found in answer.get("Versions", ()):
                 versions.setdefault(found["Key"], []).append(found)

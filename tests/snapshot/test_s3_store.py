@@ -376,6 +376,20 @@ class S3UnderFaults:
         with pytest.raises(Refused, match="s3:GetObjectVersion"):
             await store.read("k/snapshots/1")
 
+    async def test_a_list_of_versions_that_is_denied_takes_none_back(
+        self, versions: Place, store: Store, server: Server, proxy: Proxy
+    ) -> None:
+        assert await store.create("k/snapshots/1", b"ours")
+        await server.ask("delete_object", Bucket=versions.settings["bucket"], Key="k/snapshots/1")
+        assert await store.list("k/snapshots/") == ("k/snapshots/1",)
+
+        for folder in ("k/snapshots/", "k/"):
+            proxy.faults.append(Fault("GET", 403, "AccessDenied", about="versions"))
+            with pytest.raises(Refused, match="s3:ListBucketVersions"):
+                await store.list(folder)
+
+        assert await store.read("k/snapshots/1") == b"ours"
+
     async def test_a_bucket_in_which_nobody_can_destroy_a_version_is_like_any_other(
         self, server: Server, proxy: Proxy
     ) -> None:
