@@ -91,6 +91,7 @@ _MARKS = {
     "get_object": ("ContentRange", "ETag"),
     "put_object": ("ETag",),
     "create_multipart_upload": ("UploadId",),
+    "complete_multipart_upload": ("ETag",),
 }
 """One of these is in every success of S3. The page that a proxy shows with status 200 may have an ETag, too: who
 has created a record reads it before anything rests on that."""

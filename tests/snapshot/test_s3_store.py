@@ -431,6 +431,12 @@ class TestMotoUnderFaults(S3UnderFaults):
                 await store.create("charters/1", b"mine")
         assert await store.list("") == ()
 
+    async def test_a_proxys_page_is_no_receipt_for_a_big_upload(self, store: Store, proxy: Proxy) -> None:
+        page = Fault("POST", 200, body="<html><body>maintenance</body></html>", about="/key?uploadId")
+        proxy.faults.append(page)
+        with pytest.raises(Unavailable, match="is not S3"):
+            await store.upload(parts(body("data", PART)), lambda: "key")
+
     async def test_a_server_that_tells_no_checksums_gets_big_snapshots_all_the_same(
         self, place: Place, proxy: Proxy
     ) -> None:
