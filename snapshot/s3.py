@@ -336,8 +336,7 @@ class S3Store:
         at = self._at(key if is_original(key) else named(key))
         first = await self._range(at, 0)
         yield first.pop("Body", b"")
-        size = int(first.get("ContentRange", "0").rpartition("/")[2])
-        ranges = (self._range(at, start, IfMatch=first["ETag"]) for start in range(RANGE, size, RANGE))
+        ranges = (self._range(at, start, IfMatch=first["ETag"]) for start in range(RANGE, _size(first), RANGE))
         async with aclosing(_abreast(_each(ranges))) as answers:
             async for answer in answers:
                 yield answer["Body"]
@@ -381,7 +380,10 @@ class S3Store:
             same["VersionId"] = self._first[at]
         get = partial(self._ask, "get_object", "NoSuchKey", "InvalidRange", deadline=PATIENCE, Key=at, Range=span)
         answer = await get(_UNKEYED, **self._bucket.key, **same) if self._bucket.key else {}
-        return answer if answer and _code(answer) != _UNKEYED else await get(**same)
+        answer = answer if answer and _code(answer) != _UNKEYED else await get(**same)
+        if len(answer.get("Body", b"")) < min(size, _size(answer) - start):
+            raise Unavailable(f"the answer of {self._bucket.where} for {at} broke off: is a proxy in between?")
+        return answer
 
     async def _written(self, prefix: str) -> Sequence[str]:
         """Names below our own prefix as `_listed` has them, as we left them; none where no versions are told."""
@@ -429,6 +431,11 @@ class S3Store:
 
 def _code(answer: Mapping[str, Any]) -> str:
     return str(answer.get("Error", {}).get("Code", ""))
+
+
+def _size(answer: Mapping[str, Any]) -> int:
+    """Bytes of the object that this is a range of; 0 where it is none."""
+    return int(answer.get("ContentRange", "0").rpartition("/")[2])
 
 
 def _now(answer: Mapping[str, Any]) -> Any:

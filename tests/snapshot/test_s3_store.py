@@ -437,6 +437,16 @@ class TestMotoUnderFaults(S3UnderFaults):
         with pytest.raises(Unavailable, match="is not S3"):
             await store.upload(parts(body("data", PART)), lambda: "key")
 
+    async def test_an_answer_that_ends_early_in_good_order_is_no_shorter_object(
+        self, store: Store, proxy: Proxy
+    ) -> None:
+        """So it does where the end of the connection is the end of the body, or a proxy has counted anew."""
+        assert await store.create("key", body("data", 1024))
+        proxy.edit = lambda whole: whole[:-20]
+        for question in (store.read("key"), anext(store.download("key"))):
+            with pytest.raises(Unavailable, match="broke off"):
+                await question
+
     async def test_a_server_that_tells_no_checksums_gets_big_snapshots_all_the_same(
         self, place: Place, proxy: Proxy
     ) -> None:
