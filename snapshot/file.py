@@ -265,17 +265,15 @@ def _read(path: Path) -> bytes | None:
 
 
 def _list(root: Path, prefix: str) -> tuple[str, ...]:
-    paths = (
-        os.path.relpath(Path(folder, name), root)
-        for folder, _, names in os.walk(root / prefix, onerror=_unless_gone, followlinks=True)
-        for name in names
-    )
+    paths = (os.path.relpath(path, root) for path in _files(root / prefix))
     return tuple(sorted(path for path in paths if is_key(path)))
 
 
-def _unless_gone(fault: OSError) -> None:
-    if not isinstance(fault, FileNotFoundError):
-        raise fault
+def _files(directory: Path | str) -> Iterator[str]:
+    """All below it, also behind links. `os.walk` takes a directory that it cannot look at for a file."""
+    with contextlib.suppress(FileNotFoundError), os.scandir(directory) as entries:
+        for entry in entries:
+            yield from _files(entry.path) if entry.is_dir() else (entry.path,)
 
 
 def _replace(root: Path, key: str, data: bytes) -> None:

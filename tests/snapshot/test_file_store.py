@@ -490,3 +490,13 @@ async def test_what_lies_behind_a_link_is_listed_from_above_it(root: Path, tmp_p
     (root / "k" / "snapshots").symlink_to(tmp_path / "elsewhere")
 
     assert await FileStore(root).list("k/") == ("k/snapshots/one.json",)
+
+
+async def test_what_cannot_be_looked_at_is_not_listed_as_a_file(root: Path) -> None:
+    """It may be a directory. Where a share does not tell with the name, any fault of its server is of this kind."""
+    store = FileStore(root)
+    assert await store.create("etcd/cluster.json", b"{}")
+    (root / "etcd" / "charters").symlink_to("charters")
+
+    with pytest.raises(Unavailable, match="while listing"):
+        await store.list("etcd/")
