@@ -12,7 +12,7 @@ import zlib
 from contextlib import aclosing
 from typing import TYPE_CHECKING, BinaryIO, Protocol, cast
 
-from eco.errors import Corrupt
+from eco.errors import Corrupt, Unavailable
 from eco.snapshots.stages import in_thread
 
 if TYPE_CHECKING:
@@ -32,6 +32,9 @@ _AT_ONCE = 16
 _LEVEL = 1
 _LARGEST_WINDOW = 1 << 23
 """Bytes that an unpacker may have to remember: as many as `zstd -19` makes it."""
+
+_NO_MEMORY = "not enough memory"
+"""How zstd says that it was given none (lib/common/error_private.c); its binding tells no code."""
 
 _GZIP, _ZSTD = b"\x1f\x8b", b"\x28\xb5\x2f\xfd"
 
@@ -108,7 +111,7 @@ class _Inlet:
 async def unpack(chunks: AsyncGenerator[bytes], take: Callable[[bytes], None]) -> None:
     """Have `take` what the chunks of a zstd, gzip or plain file unpack to, in blocks, by its first bytes.
 
-    It is called in the thread that unpacks. Raises `Corrupt`.
+    It is called in the thread that unpacks. Raises `Corrupt`, and `Unavailable` for want of memory.
     """
     inlet = _Inlet()
     reader: _Reader | None = None
@@ -153,4 +156,6 @@ def _block(reader: _Reader) -> bytes:
     try:
         return reader.read(BLOCK)
     except (zstandard.ZstdError, zlib.error, EOFError, gzip.BadGzipFile) as fault:
+        if _NO_MEMORY in str(fault):
+            raise Unavailable(f"this node has no memory left to unpack a snapshot: {fault}") from fault
         raise Corrupt(f"it cannot be unpacked: {fault}") from fault

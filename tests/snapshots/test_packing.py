@@ -1,7 +1,10 @@
 from __future__ import annotations
 
 import gzip
+import os
 import random
+import subprocess
+import sys
 import tracemalloc
 from contextlib import suppress
 from typing import TYPE_CHECKING
@@ -99,3 +102,33 @@ async def test_a_window_beyond_all_reason_is_corrupt() -> None:
 async def test_any_bytes_unpack_or_are_corrupt(magic: bytes, rest: bytes) -> None:
     with suppress(Corrupt):
         await whole(magic + rest, 64)
+
+
+SHORT = """
+import asyncio, resource, zstandard
+from concurrent.futures import ThreadPoolExecutor
+from eco.errors import EcoError
+from eco.snapshots.packing import unpack
+
+async def main():
+    async def chunks():
+        yield bytes.fromhex("28b52ffd 0068 090000 78")  # "x", with a window of 8 MiB
+        await asyncio.to_thread(int)
+        used = int(open("/proc/self/statm").read().split()[0]) * resource.getpagesize()
+        resource.setrlimit(resource.RLIMIT_AS, (used + (4 << 20), resource.getrlimit(resource.RLIMIT_AS)[1]))
+
+    asyncio.get_running_loop().set_default_executor(ThreadPoolExecutor(1))
+    try:
+        await unpack(chunks(), print)
+    except EcoError as fault:
+        print(repr(fault))
+
+asyncio.new_event_loop().run_until_complete(main())
+"""
+
+
+@pytest.mark.skipif(sys.platform != "linux", reason="memory is asked of /proc")
+def test_what_there_is_no_memory_for_is_not_corrupt() -> None:
+    one_heap = {**os.environ, "MALLOC_ARENA_MAX": "1"}
+    told = subprocess.run([sys.executable, "-c", SHORT], capture_output=True, check=True, text=True, env=one_heap)
+    assert told.stdout.startswith("Unavailable(")
