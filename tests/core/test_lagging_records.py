@@ -49,3 +49,18 @@ def test_a_removal_that_is_only_logged_does_not_hide_the_voters_before_it() -> N
     disk = mine(peer_urls={f"m{name}": (url(name),) for name in "abd"}, removing=("md",))
 
     assert view_of(scene(disk, {}, rosters=rosters)).records_lag
+
+
+def test_a_member_that_has_ended_as_removed_tells_so_although_its_log_never_got_the_entry() -> None:
+    disk = mine(stamp=replace(mine().stamp, ended_as_removed=True))
+
+    assert view_of(scene(disk, {})).off_record
+    assert not view_of(scene(mine(), {})).off_record
+
+
+def test_a_learner_tells_of_its_own_promotion_by_hand() -> None:
+    """Nobody asks who votes by a member that is no voter on record, unless it says that it is off the record."""
+    disk = mine(member_id="md", stamp=replace(mine().stamp, member_id="md", incarnation="id"))
+
+    assert view_of(scene(replace(disk, promoting=("md",)), {})).off_record
+    assert not view_of(scene(disk, {})).off_record

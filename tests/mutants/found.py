@@ -1609,14 +1609,14 @@ FOUND = (
         "eco/core/view.py",
         "self.disk, self._removals)",
         "self.disk, ())",
-        "tests/sim/test_members_off_the_record.py::test_an_order_that_names_nobody_founds_nothing_from_a_voter_that_was_removed_by_hand",
+        "tests/core/test_lagging_records.py::test_a_member_that_has_ended_as_removed_tells_so_although_its_log_never_got_the_entry",
     ),
     mutant(
         "found: a voter on no record is not awaited",
         "eco/core/view.py",
         "gained or ",
         "",
-        "tests/sim/test_members_off_the_record.py::test_a_learner_that_was_promoted_by_hand_while_no_roster_could_be_written_is_awaited[abc]",
+        "tests/core/test_lagging_records.py::test_a_learner_tells_of_its_own_promotion_by_hand",
     ),
     mutant(
         "found: a store that looks empty lets a late voter's instance end",

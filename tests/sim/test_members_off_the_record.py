@@ -308,6 +308,8 @@ def test_a_voter_knows_of_its_removal_by_hand_after_its_agent_has_started_anew(t
         await stage.for_seconds(20)
         removed.kill_agent()
         await stage.for_seconds(LONG)
+        assert removed.volume.stamp is not None
+        assert removed.volume.stamp.ended_as_removed
 
         await order(stage, 2)
         await stage.for_seconds(WELL)
