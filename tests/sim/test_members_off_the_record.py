@@ -38,6 +38,14 @@ if TYPE_CHECKING:
     from eco.sim.stage import Stage
 
 
+def promote_by_hand(stage: Stage) -> str:
+    """A person makes a voter of the only learner; its member id."""
+    cluster = serving(stage)
+    (member,) = set(cluster.members) - set(cluster.voters())
+    cluster.promote(member)
+    return member
+
+
 def test_voters_that_were_removed_by_hand_are_no_lost_majority() -> None:
     """The one that is left is cut off with its clients, and a newcomer finds two of the three founders gone."""
 
@@ -129,8 +137,7 @@ def test_a_promotion_by_hand_is_heeded_where_the_survivor_has_logged_it_and_not_
         cluster, first, (behind,) = serving(stage), leader(stage), followers(stage)
         learner = await lasting_learner(stage)
         await stage.for_seconds(10)
-        (member,) = set(cluster.members) - set(cluster.voters())
-        cluster.promote(member)
+        member = promote_by_hand(stage)
         isolate(stage, behind.name)
         await stage.for_seconds(12)
         await stage.until(lambda _: holds(learner, cluster.committed), WELL, "in step", every=INSTANT)
@@ -180,8 +187,7 @@ def test_who_has_heard_of_a_promotion_by_hand_does_not_take_that_back_when_it_lo
         late.start_agent()
         await stage.until(lambda _: late.process is not None, WELL, "joined")
         await stage.for_seconds(10)
-        (member,) = set(cluster.members) - set(cluster.voters())
-        cluster.promote(member)
+        promote_by_hand(stage)
         await stage.for_seconds(35)
         isolate(stage, behind.name)
         await stage.for_seconds(100)
@@ -277,8 +283,7 @@ def test_no_patience_gives_up_the_voter_on_no_record_that_has_taken_the_place_of
         cluster, first, (second,) = serving(stage), leader(stage), followers(stage)
         heir = await lasting_learner(stage)
         await stage.for_seconds(10)
-        (member,) = set(cluster.members) - set(cluster.voters())
-        cluster.promote(member)
+        promote_by_hand(stage)
         stage.provider.desired = 1
         for machine in (second, first):
             await stage.for_seconds(15)
@@ -348,8 +353,7 @@ def test_a_voter_whose_removal_was_announced_heeds_a_promotion_by_hand_that_it_a
         await behind.agent.world.registry.write_roster(Roster(1, 1, stage.draw(), stay, first.name, "", ""))
         behind.lose_power()
         stage.provider.desired = 3
-        (member,) = set(cluster.members) - set(cluster.voters())
-        cluster.promote(member)
+        promote_by_hand(stage)
         await stage.for_seconds(10)
         cluster.remove(removed.volume.files.member)
         await stage.until(lambda _: removed.process is None, WELL, "ended", every=INSTANT)
