@@ -20,6 +20,7 @@ from eco.core.decision import Cautions
 from eco.core.model import Running
 from eco.core.sight import Known
 from eco.core.view import view_of
+from eco.errors import Unavailable
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -31,13 +32,14 @@ if TYPE_CHECKING:
 
 WHAT = "What spoke against going on"
 AGAIN = 10.0
-"""Seconds after which a write that has failed is tried again."""
+"""Seconds after which a write that has failed is tried again, and for which a read is."""
 NONE = Cautions()
 
 
 @dataclass
 class Keeper:
-    """Carries cautions between memory and the data directory, which `read` and `write` reach."""
+    """Carries cautions between memory and the data directory, which `read` and `write` reach. `read` raises
+    `Unavailable`."""
 
     read: Callable[[], Cautions] = Cautions
     write: Callable[[Cautions], bool] = lambda _: True
@@ -46,12 +48,20 @@ class Keeper:
     _kept: Cautions = NONE
     _failed: float = -inf
     """When they could not be written last."""
+    _unread: float = inf
+    """Since when they cannot be read."""
 
     def recall(self, memory: Memory, o: Observation) -> Memory:
         """The memory, and where that knows nothing, what a directory that is new to me does."""
         if not isinstance(o.disk, Known) or o.disk.value.stamp.incarnation == self._disk:
             return memory
-        self._disk, self._kept = o.disk.value.stamp.incarnation, self.read()
+        try:
+            self._kept = self.read()
+        except Unavailable:
+            self._kept, self._unread = NONE, min(self._unread, o.now)
+            if o.now - self._unread < AGAIN:
+                return memory
+        self._disk, self._unread = o.disk.value.stamp.incarnation, inf
         told = memory.cautions
         news = {name: it for name, it in asdict(self._kept).items() if getattr(told, name) == getattr(NONE, name)}
         heard = {s.holder for s in told.offered}
@@ -62,7 +72,7 @@ class Keeper:
         """Write what has changed. An election needs the disk, and how far logs reach changes in it at every look."""
         if isinstance(o.process, Running) and not view_of(o).quorum_seen:
             told = replace(told, offered=self._kept.offered, committed=self._kept.committed)
-        if not isinstance(o.disk, Known) or told == self._kept or o.now - self._failed < AGAIN:
+        if not isinstance(o.disk, Known) or told == self._kept or o.now - self._failed < AGAIN or self._unread < inf:
             return
         if self.write(told):
             self._kept = told
@@ -82,7 +92,7 @@ def on_disk(path: Path, config: Config) -> Keeper:
     store = sha256(repr(named).encode()).hexdigest()
 
     def read() -> Cautions:
-        kept = remembered.recall(_File, path, WHAT)
+        kept = remembered.read(_File, path, WHAT)
         return kept.cautions if kept is not None and kept.store == store else NONE
 
     return Keeper(read, lambda cautions: remembered.remember(path, _File(store, cautions), WHAT))

@@ -21,12 +21,21 @@ log = logging.getLogger(__name__)
 
 def recall(kind: type[T], path: Path, what: str) -> T | None:
     """The record in this file; None when there is none that can be read. `what` it tells is for the log."""
+    with suppress(Unavailable):
+        return read(kind, path, what)
+    return None
+
+
+def read(kind: type[T], path: Path, what: str) -> T | None:
+    """As `recall`, but raises `Unavailable` where the disk does not give the file: it may at another try."""
     try:
         return parse(kind, path.read_bytes(), str(path))
     except FileNotFoundError:
         return None
     except (OSError, Corrupt) as trouble:
-        log.warning("%s is not known any more: %s", what, trouble)
+        log.warning("%s is not known: %s", what, trouble)
+        if isinstance(trouble, OSError):
+            raise Unavailable(str(trouble)) from trouble
         return None
 
 

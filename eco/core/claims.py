@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING
 
 from eco.core.model import Holding, Medium, Presence
 from eco.core.quorum import majority
-from eco.core.seeding import excused, listed, to_watch, unwatched_word
+from eco.core.seeding import asides, excused, listed, obstacle_to_birth, to_watch, unwatched_word
 from eco.core.sight import Known, Unknown
 from eco.core.survivors import (
     archive_of,
@@ -52,6 +52,11 @@ RELAPSES, RELAPSE = 4, 600.0
 def obstacle_to_claim(view: View, memory: Memory, policy: Policy) -> str:
     """The sentence that says what keeps the next number from being claimed; "" when nothing does."""
     return obstacle_to_source(view, memory, policy) or _too_soon(view, memory, policy) or _too_often(view, memory)
+
+
+def obstacle_to_revival(view: View, memory: Memory, policy: Policy) -> str:
+    """What keeps an empty group from beginning with what an earlier cluster has left; "" when nothing does."""
+    return obstacle_to_birth(view, memory, policy) or _unread_asides(view, memory, policy)
 
 
 def unready(view: View, founder: str) -> str:
@@ -276,15 +281,14 @@ def _fallen_silent(view: View, memory: Memory, policy: Policy) -> str:
 
 def _unread_asides(view: View, memory: Memory, policy: Policy) -> str:
     """What was set aside, and cannot be read, may be the longest log; unless it is of an earlier generation."""
-    if not _may_gain(view, memory, policy) or any(order.accept_data_loss for order in view.orders):
+    unread = [aside for aside in asides(view) if aside.is_unread]
+    if not unread or not _may_gain(view, memory, policy) or any(order.accept_data_loss for order in view.orders):
         return ""
     reached = source.generation if (source := best(view)) is not None else 0
-    held = {view.o.me: view.disk.aside if view.disk else ()} | {name: r.aside for name, r in view.reports.items()}
-    for name, asides in sorted(held.items()):
-        for aside in asides:
-            if aside.is_unread and not 0 < aside.generation < reached:
-                way_out = "see to that, or move it away to go on without"
-                return f"awaiting eco/old/{aside.place} of {name}, which may hold more ({aside.damage}): {way_out}"
+    for aside in unread:
+        if not 0 < aside.generation < reached:
+            way_out = "see to that, or move it away to go on without"
+            return f"awaiting eco/old/{aside.place} of {aside.holder}, which may hold more ({aside.damage}): {way_out}"
     return ""
 
 

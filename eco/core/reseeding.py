@@ -17,7 +17,7 @@ from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
 
-from eco.core.claims import electing, obstacle_to_claim, obstacle_to_source, unready
+from eco.core.claims import electing, obstacle_to_claim, obstacle_to_revival, obstacle_to_source, unready
 from eco.core.instants import instant
 from eco.core.model import (
     MEMBER,
@@ -36,7 +36,7 @@ from eco.core.model import (
     Verdict,
     Voter,
 )
-from eco.core.seeding import listed, obstacle_to_birth
+from eco.core.seeding import listed
 from eco.core.sight import Unknown
 from eco.core.steps import Adopt, Burn, Forfeit, Found, Freeze, Hold, Lend, Release, Restore, Step, Swap
 from eco.core.survivors import (
@@ -239,7 +239,7 @@ def revival(view: View, memory: Memory, policy: Policy) -> Step | None:
     conditions of a birth. None where there is nothing to begin from, and an ordinary birth is due."""
     if view.registry is None or not (view.registry.snapshots or ordered(view)):
         return None
-    obstacle, archive, me = obstacle_to_birth(view, memory, policy), archive_of(view), view.o.me
+    obstacle, archive, me = obstacle_to_revival(view, memory, policy), archive_of(view), view.o.me
     if obstacle:
         return Hold(obstacle)
     if archive is None:

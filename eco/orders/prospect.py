@@ -113,7 +113,7 @@ def prospect(o: Observation, policy: Policy, order: Order | None = None) -> Pros
 def _obstacle(view: View, source: DataSet | Snapshot | None, policy: Policy) -> str:
     """What keeps the next generation from being founded: from what is left; or born, where nothing ever was, or is."""
     if view.charter is None or (source is None and view.may_begin_empty and not survivors.ruins(view)):
-        return survivors.unusable(view, survivors.ordered(view)) or seeding.obstacle_to_birth(view, PATIENT, policy)
+        return survivors.unusable(view, survivors.ordered(view)) or claims.obstacle_to_revival(view, PATIENT, policy)
     obstacle = claims.obstacle_to_claim(view, _remembered(view), policy)
     if obstacle or source is None:
         return obstacle or survivors.no_source(view)

@@ -105,6 +105,30 @@ def test_a_file_that_says_nothing_of_use_is_told_and_passed_over(
     assert "cautions.json" in caplog.text
 
 
+def test_what_the_disk_did_not_give_is_read_at_the_next_look_and_not_overwritten_meanwhile(config: Config) -> None:
+    lived(config, TOLD)
+    away = file(config).rename(file(config).with_suffix(".away"))
+    file(config).symlink_to(file(config))
+    keeper = on_disk(file(config), config)
+    known = keeper.recall(Memory(), HOLDING)
+    keeper.keep(Cautions(committed=(3, 90)), HOLDING)
+    assert file(config).is_symlink()
+
+    away.replace(file(config))
+
+    assert keeper.recall(known, HOLDING).cautions == TOLD
+
+
+def test_a_file_that_can_never_be_read_gives_way_to_what_is_told_anew(config: Config) -> None:
+    file(config).symlink_to(file(config))
+    keeper, later = on_disk(file(config), config), replace(HOLDING, now=HOLDING.now + AGAIN)
+    for o in (HOLDING, later):
+        keeper.recall(Memory(), o)
+        keeper.keep(TOLD, o)
+
+    assert lived(config, NONE) == TOLD
+
+
 def test_what_could_not_be_written_is_tried_again_but_not_at_every_look(config: Config) -> None:
     keeper = on_disk(file(config), config)
     file(config).mkdir()

@@ -238,6 +238,26 @@ def test_an_old_data_set_that_cannot_be_read_is_named_where_it_is_all_that_is_le
     holds_for(scene(bare(), {"b": nothing("b", aside=unread), "c": nothing("c")}), "eco/old/old of b")
 
 
+@pytest.mark.parametrize("holder", "ab")
+@pytest.mark.parametrize(
+    ("damage", "snapshots"),
+    [(f"{UNREAD}Input/output error", (SNAPSHOT,)), (f"{UNREAD}Input/output error", ()), ("", ())],
+    ids=["unread beside a snapshot", "unread alone", "readable alone"],
+)
+def test_old_data_is_not_passed_over_where_the_store_has_no_charter(
+    holder: str, damage: str, snapshots: tuple[Snapshot, ...]
+) -> None:
+    """It may have more than the snapshot; and it tells of an earlier life where the store looks empty."""
+    asides = {"a": (), "b": (), holder: (DataSet(holder, "old", 1, "ib", 2, 0 if damage else 60, damage),)}
+    disk, peers = replace(bare(), aside=asides["a"]), {"b": nothing("b", aside=asides["b"])}
+
+    holds_for(scene(disk, peers, charters=(), snapshots=snapshots), f"eco/old/old of {holder}")
+
+    anew = (Order(2 if snapshots else 1, 1, "x", "op", "", accept_data_loss=True),)
+    step = settled(scene(disk, peers, charters=(), snapshots=snapshots, orders=anew)).step
+    assert isinstance(step, Restore) if snapshots else isinstance(step, Found) and step.loss is not None
+
+
 def test_where_nothing_is_left_of_the_newest_generation_the_voters_of_the_earlier_are_awaited() -> None:
     """6. c founded generation 2 and is gone; d, of generation 1, is cut off with w; a is new and has a snapshot."""
     side, restored = made_ready(3, SNAPSHOT.key, Origin.SNAPSHOT)

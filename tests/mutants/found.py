@@ -1807,4 +1807,25 @@ FOUND = (
         "view.inspected if True else",
         "tests/sim/test_sources_that_blink.py::test_a_birth_does_not_do_without_who_turns_up_with_a_disk_that_cannot_be_read",
     ),
+    mutant(
+        "found: an empty cluster is born beside old data",
+        "eco/core/seeding.py",
+        "        or _left_over(view)\n",
+        "",
+        "tests/core/test_recovery_traces.py::test_old_data_is_not_passed_over_where_the_store_has_no_charter",
+    ),
+    mutant(
+        "found: a revival passes over old data that cannot be read",
+        "eco/core/claims.py",
+        "policy) or _unread_asides(view, memory, policy)\n",
+        "policy)\n",
+        "tests/core/test_recovery_traces.py::test_old_data_is_not_passed_over_where_the_store_has_no_charter",
+    ),
+    mutant(
+        "found: cautions are read once",
+        "eco/agent/cautions.py",
+        "if o.now - self._unread < AGAIN:",
+        "if False:",
+        "tests/agent/test_agent_cautions.py::test_what_the_disk_did_not_give_is_read_at_the_next_look_and_not_overwritten_meanwhile",
+    ),
 )
