@@ -265,15 +265,18 @@ def _read(path: Path) -> bytes | None:
 
 
 def _list(root: Path, prefix: str) -> tuple[str, ...]:
-    paths = (os.path.relpath(path, root) for path in _files(root / prefix))
-    return tuple(sorted(path for path in paths if is_key(path)))
+    return tuple(sorted(os.path.relpath(path, root) for path in _files(root / prefix)))
 
 
 def _files(directory: Path | str) -> Iterator[str]:
-    """All below it, also behind links. `os.walk` takes a directory that it cannot look at for a file."""
+    """All below it, also behind links. `os.walk` takes a directory that it cannot look at for a file.
+
+    A name that is in no key, such as `lost+found`, holds nothing of ours and is not looked at.
+    """
     with contextlib.suppress(FileNotFoundError), os.scandir(directory) as entries:
         for entry in entries:
-            yield from _files(entry.path) if entry.is_dir() else (entry.path,)
+            if is_key(entry.name):
+                yield from _files(entry.path) if entry.is_dir() else (entry.path,)
 
 
 def _replace(root: Path, key: str, data: bytes) -> None:

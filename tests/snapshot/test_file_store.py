@@ -500,3 +500,13 @@ async def test_what_cannot_be_looked_at_is_not_listed_as_a_file(root: Path) -> N
 
     with pytest.raises(Unavailable, match="while listing"):
         await store.list("etcd/")
+
+
+@pytest.mark.parametrize("name", ["lost+found", ".snapshot", "README"])
+async def test_what_no_key_leads_through_is_not_looked_at(root: Path, name: str) -> None:
+    """A loop of links stands for what may not be entered: root may enter everything else."""
+    store = FileStore(root)
+    assert await store.create("etcd/cluster.json", b"{}")
+    (root / "etcd" / name).symlink_to(name)
+
+    assert await store.list("etcd/") == ("etcd/cluster.json",)
