@@ -92,7 +92,7 @@ class Archive:
     async def look(self) -> ArchiveView:
         """As `eco.ports.Archive.look`: the best last."""
         keys = await self._list()
-        newest = await self._newest()
+        newest, unread = await self._newest()
         if newest and newest not in keys and await self._store.read(self._at(newest)) is not None:
             keys |= {newest, naming.beside(newest)}
         alike = await self._store.originals()
@@ -104,7 +104,7 @@ class Archive:
         snapshots = [*self._known.values(), *(naming.original(name, size) for name, size in originals)]
         good = naming.ranked([each for each in snapshots if each.key not in self._condemned])
         lived = max(map(naming.generation, self._known.keys() | self._broken.keys()), default=0)
-        unread = {key: str(fault) for key, fault in self._broken.items() if isinstance(fault, Refused | Newer)}
+        unread |= {key: str(fault) for key, fault in self._broken.items() if isinstance(fault, Refused | Newer)}
         broken = {key: str(fault) for key, fault in self._broken.items() if key not in unread}
         reading = frozenset(key for key, since in self._readers(keys).values() if self._now() - since < ORPHANED)
         condemned = {**broken, **self._condemned}
@@ -122,15 +122,18 @@ class Archive:
         """What says that a snapshot is read: which, and since when."""
         return {key: told for key in keys if (told := naming.read_by(key))}
 
-    async def _newest(self) -> str:
-        """The manifest that was written last, if one was: it may be deleted since."""
+    async def _newest(self) -> tuple[str, dict[str, str]]:
+        """The manifest that was written last, if one was: it may be deleted since. And what is unread where the store
+        refuses to tell: that name ranks above every snapshot's."""
         try:
             raw = await self._store.read(self._at(naming.NEWEST))
             named = parse(naming.Pointer, raw, naming.NEWEST).manifest if raw is not None else ""
-        except (Refused, Corrupt) as fault:
+        except Refused as fault:
+            return "", {naming.NEWEST: f"{naming.NEWEST} cannot be read: {fault}"}
+        except Corrupt as fault:
             log.debug("The list of snapshots is taken for whole: %s", fault)
-            return ""
-        return named if naming.is_manifest(named) else ""
+            return "", {}
+        return named if naming.is_manifest(named) else "", {}
 
     async def _locked(self, best: Snapshot) -> str:
         """Why the best one could not be decrypted here. That is better known before the day on which it is needed."""
@@ -271,7 +274,8 @@ class Archive:
             raise Unavailable(f"{key} came to be meanwhile, and is none of this snapshot")
         self._known[key] = naming.described(manifest, key, self._cluster)
         with suppress(Unavailable, Refused):  # it is a snapshot without, wherever lists are whole
-            if key > await self._newest():
+            newest, _ = await self._newest()
+            if key > newest:
                 await self._store.replace(self._at(naming.NEWEST), dump(naming.Pointer(key)))
 
     # ------------------------------------------------------------ out of the store

@@ -228,6 +228,23 @@ async def test_a_manifest_that_is_refused_hides_no_other_and_is_read_again(caplo
     assert await vault.archive.look() == ArchiveView((old, good, new), lived=1)
 
 
+class Behind(Guarded, Forgetful):
+    """Both at once."""
+
+
+async def test_a_list_is_not_taken_for_whole_while_the_name_of_the_newest_is_refused() -> None:
+    vault = Vault(store := Behind())
+    older, hidden = put(store, snapshot(2)), put(store, snapshot(3))
+    store.objects[f"prod/{naming.NEWEST}"] = dump(naming.Pointer(naming.manifest_key(hidden.key)))
+    store.guarded = {f"prod/{naming.NEWEST}"}
+
+    view = await vault.archive.look()
+    assert (view.snapshots, view.hidden) == ((older,), f"{naming.NEWEST} cannot be read: denied")
+
+    store.guarded.clear()
+    assert await vault.archive.look() == ArchiveView((older, hidden), lived=1)
+
+
 async def test_where_every_manifest_is_refused_the_store_is() -> None:
     vault = Vault(store := Guarded())
     store.guarded = {f"prod/{naming.manifest_key(put(store, snapshot(revision)).key)}" for revision in (1, 2)}
