@@ -22,7 +22,6 @@ This module never writes and takes no lock. It uses memory for one chunk and one
 
 from __future__ import annotations
 
-import errno
 import os
 import re
 from collections import deque
@@ -292,27 +291,22 @@ def _linked(
 def _scattered(segment: Path, at: int = 0, until: float = inf) -> Iterator[tuple[int, int, bytes]]:
     """Type, crc and data of whatever has the form of a record, looked for between these byte offsets.
 
-    What the disk does not give is passed, as any other damage is.
+    Raises `OSError`: what the disk does not give is no damage, as it may give it the next time.
     """
     with segment.open("rb") as file:
         until = min(until, file.seek(0, os.SEEK_END))
         while at < until:
-            try:
-                chunk = os.pread(file.fileno(), _GLIMPSE + 2 * _LENGTH.size, at)
-                heads = (found.start() - _LENGTH.size for found in _FRAME.finditer(chunk, _LENGTH.size))
-                if (head := next((head for head in heads if not head % _LENGTH.size), None)) is None:
-                    at += _GLIMPSE
-                    continue
-                at = begin = file.seek(at + head)
-                with suppress(_Broken):
-                    for offset, buffer, start, end in _frames(file, _GLIMPSE):
-                        yield _unpacked(offset, buffer, start, end)
-                        at = begin + offset + _framed_size(end - start)
-                at += _LENGTH.size
-            except OSError as fault:
-                if fault.errno != errno.EIO:
-                    raise
+            chunk = os.pread(file.fileno(), _GLIMPSE + 2 * _LENGTH.size, at)
+            heads = (found.start() - _LENGTH.size for found in _FRAME.finditer(chunk, _LENGTH.size))
+            if (head := next((head for head in heads if not head % _LENGTH.size), None)) is None:
                 at += _GLIMPSE
+                continue
+            at = begin = file.seek(at + head)
+            with suppress(_Broken):
+                for offset, buffer, start, end in _frames(file, _GLIMPSE):
+                    yield _unpacked(offset, buffer, start, end)
+                    at = begin + offset + _framed_size(end - start)
+            at += _LENGTH.size
 
 
 def _framed_size(size: int) -> int:

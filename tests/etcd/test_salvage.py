@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import errno
 import os
+from contextlib import suppress
+from itertools import count
 from pathlib import Path
 from tempfile import mkdtemp
 
@@ -83,19 +85,24 @@ def test_a_hole_of_megabytes_is_passed(tmp_path: Path) -> None:
     assert reach(writer.save(tmp_path)) == (2, APPLIED + 1)
 
 
-def test_a_sector_that_the_disk_does_not_give_is_passed(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    writer, pread = written()[0], os.pread
+def test_no_read_that_fails_once_costs_an_entry(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    writer, pread, left = written()[0], os.pread, 0
     overwrite(writer, 200, b"junk")
-    writer.segments[0] += bytes(1 << 20)
+    sound = salvaged(writer.save(tmp_path))
 
     def failing(file: int, size: int, at: int) -> bytes:
-        if at <= 1 << 19 < at + size:
+        nonlocal left
+        if not (left := left - 1):
             raise OSError(errno.EIO, os.strerror(errno.EIO))
         return pread(file, size, at)
 
     monkeypatch.setattr(os, "pread", failing)
 
-    assert reach(writer.save(tmp_path)) == (2, LAST)
+    for left in count(1):
+        with suppress(OSError):
+            assert (reach(tmp_path), salvaged(tmp_path)) == ((2, LAST), sound)
+        if left > 0:
+            break
 
 
 def test_a_database_that_a_leader_has_sent_is_gone_on_from(tmp_path: Path) -> None:
