@@ -31,6 +31,7 @@ class Fates:
         self._media: dict[str, Medium] = {}
         self._ended: set[str] = set()
         self._deleted: set[str] = set()
+        self._lacking: set[str] = set()
         self._missing: dict[str, float] = {}
 
     @property
@@ -82,5 +83,8 @@ class Fates:
                 self._ended.discard(name)
 
     def settle(self, asked: Collection[str], there: Collection[str]) -> None:
-        """Take in which of the volumes that were asked for exist. One that was deleted never comes back."""
-        self._deleted.update({*asked} - {*there})
+        """Take in which of the volumes that were asked for exist. One is deleted that two answers in a row lack, as
+        one may be older than the volume; it never comes back."""
+        lacking = {*asked} - {*there}
+        self._deleted |= lacking & self._lacking
+        self._lacking = lacking

@@ -253,6 +253,7 @@ async def test_an_instance_that_ended_with_its_volumes_is_gone(scene: Scene) -> 
     provider, _ = scene.on(names[0], EagerGroup)
     await provider.look()
     await scene.end(names[2])
+    assert (await provider.look()).gone == (), "one answer may be stale"
     group = await provider.look()
     assert (group.gone, group.medium) == ((names[2],), Medium.INSTANCE)
     assert names[2] not in {instance.name for instance in group.instances}
@@ -267,6 +268,7 @@ async def test_an_instance_whose_volume_outlives_it_is_not_gone_before_that_is_d
     group = await provider.look()
     assert (group.gone, group.kept) == ((), {names[2]: (volume,)})
     await scene.delete(volume)
+    assert (await provider.look()).gone == (), "one answer may be stale"
     group = await provider.look()
     assert (group.gone, group.kept) == ((names[2],), {})
 

@@ -271,7 +271,8 @@ def test_what_ec2_has_forgotten_for_a_while_has_ended() -> None:
         assert (fates.kept, fates.open({"me"})) == ({}, ("a", "b"))
     fates.learn({"me": machine()}, FORGOTTEN)
     assert (fates.kept, fates.open({"me"})) == ({"a": ("r",), "b": ("s",)}, ())
-    fates.settle({"r", "s"}, {"s"})
+    for _ in range(2):
+        fates.settle({"r", "s"}, {"s"})
     assert (fates.gone, fates.kept) == (("a",), {"b": ("s",)})
 
 
@@ -282,15 +283,26 @@ def test_an_instance_that_a_stale_answer_lacks_lives() -> None:
     assert fates.kept == {}
 
 
+def test_a_volume_that_a_stale_answer_lacks_is_not_deleted() -> None:
+    fates = Fates()
+    fates.recall({"a": ["d"]})
+    fates.learn({"a": machine("terminated", volumes="")}, 0)
+    for there in ((), {"d"}, ()):
+        fates.settle({"d"}, there)
+        assert (fates.gone, fates.kept) == ((), {"a": ("d",)})
+
+
 def test_a_volume_that_was_taken_out_before_this_agent_began_is_known_from_the_records() -> None:
     fates = Fates()
     fates.learn({"a": machine(volumes="r")}, 0)
     assert fates.recall({"a": ["d", "r"]})
     fates.learn({"a": machine("terminated", volumes="")}, 1)
-    fates.settle({"d", "r"}, {"d"})
+    for _ in range(2):
+        fates.settle({"d", "r"}, {"d"})
     assert (fates.gone, fates.kept) == ((), {"a": ("d",)})
     assert not fates.recall({"a": ["d", "r"]}), "it is no news"
-    fates.settle({"d"}, ())
+    for _ in range(2):
+        fates.settle({"d"}, ())
     assert fates.gone == ("a",)
 
 
@@ -300,7 +312,8 @@ def test_a_volume_that_was_heard_of_after_the_question_is_not_taken_for_deleted(
     fates.learn({"a": machine("terminated", volumes="")}, 0)
     asked = fates.kept["a"]
     fates.recall({"a": ["d"]})
-    fates.settle(asked, ())
+    for _ in range(2):
+        fates.settle(asked, ())
     assert (fates.gone, fates.kept) == ((), {"a": ("d",)})
 
 
