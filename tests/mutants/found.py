@@ -1828,4 +1828,18 @@ FOUND = (
         "if False:",
         "tests/agent/test_agent_cautions.py::test_what_the_disk_did_not_give_is_read_at_the_next_look_and_not_overwritten_meanwhile",
     ),
+    mutant(
+        "found: a refused pointer is none",
+        "eco/snapshots/archive.py",
+        "        unread |= {key",
+        "        unread = {key",
+        "tests/snapshots/test_looking.py::test_a_list_is_not_taken_for_whole_while_the_name_of_the_newest_is_refused",
+    ),
+    mutant(
+        "found: one answer deletes a volume",
+        "providers/aws/fates.py",
+        "lacking & self._lacking",
+        "lacking",
+        "tests/providers/test_aws_lifecycle.py::test_a_volume_that_a_stale_answer_lacks_is_not_deleted",
+    ),
 )
