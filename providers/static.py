@@ -154,11 +154,13 @@ class _Mark(Struct, frozen=True):
     size: int
     changed: int
     """Nanoseconds of the wall clock."""
+    touched: int
+    """When its inode changed, which no copy can keep as it was."""
 
 
 def _mark(file: Path) -> _Mark:
     found = file.stat()
-    return _Mark(found.st_dev, found.st_ino, found.st_size, found.st_mtime_ns)
+    return _Mark(found.st_dev, found.st_ino, found.st_size, found.st_mtime_ns, found.st_ctime_ns)
 
 
 async def _settled(file: Path) -> tuple[_Mark, _Listed]:

@@ -13,6 +13,7 @@ from eco.core.model import Group, Instance, Medium, Presence
 from eco.errors import Unavailable
 from eco.testing import ProviderConformance
 from providers.static import Static, _bytes, _mark
+from tests.support import wait_until
 
 THREE = """\
 instances:
@@ -259,6 +260,21 @@ async def test_a_changed_file_changes_the_group_and_names_who_is_gone(file: Path
     group = await static.look()
     assert group.gone == ("d",)
     assert [instance.presence for instance in group.instances] == [*[Presence.PRESENT] * 2, Presence.LEAVING]
+
+
+async def test_a_file_that_is_changed_with_its_size_and_date_kept_is_read_again(file: Path) -> None:
+    """As `cp -p` leaves it, from a package in which all files have one date."""
+    static, before = reading(file), await asyncio.to_thread(file.stat)
+    await static.look()
+
+    def is_changed() -> bool:
+        file.write_text(THREE.replace("name: b,", "name: d,"))
+        os.utime(file, ns=(before.st_atime_ns, before.st_mtime_ns))
+        return file.stat().st_ctime_ns != before.st_ctime_ns
+
+    await wait_until(is_changed, 5, "the clock of the file system has gone on")
+
+    assert (await static.look()).gone == ("b",)
 
 
 async def test_a_file_that_went_wrong_says_so_at_every_look_until_it_is_right(file: Path) -> None:
