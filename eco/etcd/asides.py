@@ -1,7 +1,7 @@
 """The data sets below `eco/old/`: whose each is, and how far its log reaches.
 
-They never change, so a log is read once, and what it says lies beside it from then on in `reach.json`: a start does
-not wait for old logs. That file counts only while the log's files are those it was written of; whatever is wrong with
+Only a person changes them, so a log is read once, and what it says lies beside it from then on in `reach.json`: a start
+does not wait for old logs. What was read counts only while the files are those it was read of; whatever is wrong with
 it, the log is read again. A data set that cannot be read is told with what is wrong, and never left out.
 What an etcd leaves that ends in its first moments is none: it held nothing where it lay, and holds nothing here.
 """
@@ -55,8 +55,7 @@ def look(old: Path, holder: str, known: Mapping[str, Aside], durable: Durable) -
         return {}
     except OSError as fault:
         return {**known, "": _unread(holder, "", fault)}
-    read = {name: aside for name, aside in known.items() if aside.read_of}
-    return {name: read.get(name) or _read(old / name, holder, durable) for name in names}
+    return {name: _read(old / name, holder, known.get(name), durable) for name in names}
 
 
 def _holds(member: Path) -> bool:
@@ -67,11 +66,15 @@ def _holds(member: Path) -> bool:
         return True  # there is one, and what is wrong with it is told
 
 
-def _read(path: Path, holder: str, durable: Durable) -> Aside:
+def _read(path: Path, holder: str, known: Aside | None, durable: Durable) -> Aside:
     stamp = path / "stamp.json"
     try:
         segments = wal.segments_if_any(path / MEMBER / "wal")
         read_of = tuple(map(version, (*segments, *([stamp] if exists(stamp) else []))))
+        with suppress(OSError):  # the log counts alone then
+            read_of += (version(path / MEMBER / DATABASE),)
+        if known is not None and read_of and known.read_of == read_of:
+            return known
         remembered = _remembered(path / _REACH)
         if remembered is not None and remembered.read_of == read_of and _stands(remembered, path):
             return replace(remembered, data=replace(remembered.data, holder=holder))

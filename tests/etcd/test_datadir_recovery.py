@@ -371,6 +371,23 @@ def test_the_end_of_an_old_log_is_read_once_and_for_all_agents(data: EtcdDirecto
     assert b'"last_index":1' in reach.read_bytes()
 
 
+@pytest.mark.parametrize("late", ["stamp.json", "member/wal", "member/snap"])
+def test_an_old_data_set_that_is_copied_in_counts_whole_once_it_is(late: str, data: EtcdDirectory) -> None:
+    data.stamp("test", replace(OLD, pledge=None, side=None))
+    write_member(data.path, "a1", "c1", index=7)
+    data.set_aside("aside", "damaged", replace(THEN, generation=0))
+    (whole,) = data.look(running=False).aside
+    data.close()
+    place = data.place(whole.place)
+    (place / "reach.json").unlink()
+    (place / late).rename(data.path / "to come")
+    assert data.look(running=False).aside != (whole,)
+
+    (data.path / "to come").rename(place / late)
+
+    assert data.look(running=False).aside == (whole,)
+
+
 def test_an_old_data_set_that_cannot_be_read_is_told(data: EtcdDirectory) -> None:
     data.stamp("test", replace(OLD, pledge=None, side=None))
     write_member(data.path, "a1", "c1")
