@@ -93,6 +93,8 @@ class Looker:
     instance: Instance | None = None
     known: tuple[Instance, ...] = ()
     """The instances of the provider's last good answer."""
+    _held: object = field(default=None, repr=False)
+    """What my disk held when it was last read with no work under way."""
     _outgrown: int = 0
     """The process id of an etcd that has answered. So it has had a leader, and its log goes further than was read."""
     _listing: _Listing | None = field(default=None, repr=False)
@@ -117,6 +119,8 @@ class Looker:
         # A whole log may have to be read, which takes seconds; a start does not wait for a thread.
         beside = not running and deadline > HASTE
         disk = await asyncio.to_thread(self.look_at_disk) if beside else self.look_at_disk()
+        if isinstance(disk, Known) and not running:
+            await self._recognise(disk.value)
         # The provider's watch may change these while we wait: one look speaks of one list.
         group, known, instance = self.group, self.known, self.instance
         others = tuple(i for i in known if i.name != self.world.me)
@@ -165,6 +169,14 @@ class Looker:
             upkeep=self.world.care.facts,
         )
         return self._with_settings(o)
+
+    async def _recognise(self, disk: Disk) -> None:
+        """What gave nothing is not true of data that a person has put in its place."""
+        held = (disk.stamp.incarnation, disk.last_term, disk.last_index, disk.revision, disk.damage, disk.aside)
+        if held != self._held and not self.world.restoring.work.busy:
+            if self._held is not None:
+                await self.world.restoring.forget()
+            self._held = held
 
     async def without_etcd(self, last: Observation, intent: Intent) -> Observation:
         """The world of the last look, with how my etcd has ended since and what it has left on my disk."""

@@ -1,0 +1,35 @@
+"""A person puts the data right under an agent that runs on: what was found out of the wrong data is not true of it."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+from eco.sim.stage import Stage
+from tests.sim.stories import WELL, destroy, followers, founded, leader, told
+from tests.sim.test_lent_databases import said
+
+
+def test_a_log_that_gave_nothing_counts_again_once_it_is_mended() -> None:
+    async def story(stage: Stage) -> None:
+        await stage.for_seconds(100)
+        longest, (behind, destroyed) = leader(stage), followers(stage)
+        behind.lose_power()
+        await stage.for_seconds(10)
+        longest.lose_power()
+        destroy(stage, destroyed.name)
+        right = longest.volume.files
+        assert right is not None
+        longest.volume.files = replace(right, damage="the database is missing", rotten=True)
+        stage.provider.desired, behind.volume.room = 2, 0
+        for machine in (longest, behind):
+            machine.power_on()
+        await stage.until(lambda _: "could not be restored" in said(behind), WELL, "the longest log is given up")
+
+        longest.volume.files = right
+        await stage.for_seconds(10)
+        behind.volume.mend()
+
+        await stage.until(founded(2), WELL, "founded")
+        assert stage.judge.charters[2].by == longest.name
+
+    told("abc", story)
