@@ -93,6 +93,8 @@ class Looker:
     instance: Instance | None = None
     known: tuple[Instance, ...] = ()
     """The instances of the provider's last good answer."""
+    started_on: str = ""
+    """The incarnation of the data set that my etcd was last started on."""
     _held: object = field(default=None, repr=False)
     """What my disk held when it was last read with no work under way."""
     _outgrown: int = 0
@@ -171,7 +173,10 @@ class Looker:
         return self._with_settings(o)
 
     async def _recognise(self, disk: Disk) -> None:
-        """What gave nothing is not true of data that a person has put in its place."""
+        """What etcd died of, and what gave nothing, is not true of data that a person has put in its place."""
+        if disk.data is not Data.ABSENT and disk.stamped and self.started_on not in ("", disk.stamp.incarnation):
+            self.started_on = ""
+            self.world.child.renewed()
         held = (disk.stamp.incarnation, disk.last_term, disk.last_index, disk.revision, disk.damage, disk.aside)
         if held != self._held and not self.world.restoring.work.busy:
             if self._held is not None:

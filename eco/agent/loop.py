@@ -303,6 +303,7 @@ class Loop:
             founded = isinstance(decision.step, Found) and decision.step.restored
             self._alarmed |= founded or isinstance(decision.step, Swap)  # all else is ready for etcd's start
             if isinstance(decision.step, Start):
+                self.looker.started_on = _incarnation(o)
                 self._started.put_nowait(o)
             return f"done: {result}"
         self._failing_since = self._failing_since if self._failures else self.world.now()

@@ -4,9 +4,10 @@ from __future__ import annotations
 
 from dataclasses import replace
 
-from eco.sim.stage import Stage
-from tests.sim.stories import WELL, destroy, followers, founded, leader, told
+from eco.sim.stage import Stage, healthy
+from tests.sim.stories import LONG, WELL, destroy, followers, founded, generations, leader, told, wipe
 from tests.sim.test_lent_databases import said
+from tests.sim.test_set_back import power_cycled
 
 
 def test_a_log_that_gave_nothing_counts_again_once_it_is_mended() -> None:
@@ -31,5 +32,30 @@ def test_a_log_that_gave_nothing_counts_again_once_it_is_mended() -> None:
 
         await stage.until(founded(2), WELL, "founded")
         assert stage.judge.charters[2].by == longest.name
+
+    told("abc", story)
+
+
+def test_that_etcd_died_of_a_wrong_disk_is_not_held_against_the_right_one() -> None:
+    async def story(stage: Stage) -> None:
+        a, b, c = stage.machines.values()
+        wrong = (await power_cycled(stage))["a"]
+        assert wrong.files is not None
+        wrong.files.unstartable = True
+        wipe(a)
+        await stage.until(healthy("abc"), WELL, "well")
+        right = a.volume
+        for machine in (a, b, c):
+            machine.lose_power()
+        stage.store.denied.add("a")
+        a.mount(wrong)
+        await stage.for_seconds(LONG)
+        stage.store.heal()
+
+        a.volume = right
+        b.power_on()
+
+        await stage.until(lambda _: stage.scene().count("SERVING") == 2, WELL, "a majority serves")
+        assert generations(stage) == [1]
 
     told("abc", story)
