@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 import pytest
 
 from eco.sim import stage as staging
-from tests.sim.stories import INSTANT, WELL, followers, leader, serving, sign_of_life, told
+from tests.sim.stories import INSTANT, WELL, followers, generations, leader, serving, sign_of_life, told
 from tests.sim.test_reverts_and_more import off, on
 from tests.sim.test_who_had_come_how_far import serves
 
@@ -106,3 +106,35 @@ def test_the_only_voter_loads_its_database_beside_a_learner(monkeypatch: pytest.
         assert [*stage.judge.charters] == [1]
 
     told("a", story)
+
+
+@pytest.mark.parametrize("throw", range(4))
+def test_a_voter_and_a_learner_that_lagged_are_no_majority_that_was_set_back(throw: int) -> None:
+    async def story(stage: Stage) -> None:
+        await stage.for_seconds(60)
+        first, (behind, second) = leader(stage), followers(stage)
+        stage.provider.desired += 1
+        new = stage.add("d")
+        new.start_agent()
+        await stage.until(lambda _: bool(new.volume.files and new.volume.files.log), WELL, "it learns", every=INSTANT)
+        for two in ((new, behind), (first, second)):
+            for machine in two:
+                machine.lose_power()
+            await stage.for_seconds(25)
+        stage.network.parts = {behind.name: 1, new.name: 1}
+        for machine in stage.machines.values():
+            machine.power_on()
+        await stage.for_seconds(30)
+        stage.network.parts = {}
+        await stage.until(staging.healthy("abcd"), WELL, "well")
+
+        for each in (behind, new):
+            while leader(stage) is not each:
+                leader(stage).kill_etcd()
+                await stage.for_seconds(1)
+                await stage.until(staging.healthy("abcd"), WELL, "well")
+            await stage.for_seconds(60)
+
+        assert generations(stage) == [1]
+
+    told("abc", story, throw=throw)
