@@ -1842,4 +1842,25 @@ FOUND = (
         "lacking",
         "tests/providers/test_aws_lifecycle.py::test_a_volume_that_a_stale_answer_lacks_is_not_deleted",
     ),
+    mutant(
+        "found: what gave nothing is held against other data",
+        "eco/agent/look.py",
+        "if self._held is not None:",
+        "if False:",
+        "tests/sim/test_data_that_is_put_right.py::test_a_log_that_gave_nothing_counts_again_once_it_is_mended",
+    ),
+    mutant(
+        "found: how etcd ended is held against other data",
+        "eco/agent/look.py",
+        "            self.world.child.renewed()\n",
+        "",
+        "tests/sim/test_data_that_is_put_right.py::test_that_etcd_died_of_a_wrong_disk_is_not_held_against_the_right_one",
+    ),
+    mutant(
+        "found: an old data set is read once",
+        "eco/etcd/asides.py",
+        "read_of and known.read_of == read_of:",
+        "read_of:",
+        "tests/etcd/test_datadir_recovery.py::test_an_old_data_set_that_is_copied_in_counts_whole_once_it_is",
+    ),
 )
