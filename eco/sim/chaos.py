@@ -19,7 +19,7 @@ from eco.core.model import Order, Presence
 from eco.core.policy import Policy
 from eco.core.quorum import majority
 from eco.sim.agent import MAINTENANCE
-from eco.sim.faults import COMMON, FAULTS, HABITS
+from eco.sim.faults import COMMON, FAULTS, HABITS, LURK, MISHAPS
 from eco.sim.impatience import give
 from eco.sim.stage import Stage, healthy, seeded, serving
 from eco.sim.trace import Violation
@@ -45,6 +45,10 @@ RECOVERIES = 3
 """One of so many seeds loses its quorum for good, and has those waylaid who recover from that."""
 CHURNS = 4
 """In one of so many seeds machines lag, and are replaced in order, around the other faults."""
+UNLUCKY = 5
+"""In one of so many seeds what a recovery needs is not to be had for a while: a disk, old data, a lender."""
+GLANCE = 0.2
+"""Seconds between two looks of a fault that waits for its moment."""
 LASTS = (2.0, 12.0, 40.0, 40.0, 200.0, 600.0)
 GAPS = (0.0, 0.0, 3.0, 15.0, 60.0, 200.0)
 LATER = (0.0, 60.0, 200.0, 300.0)
@@ -119,7 +123,7 @@ def drawn(seed: int) -> Plan:
         seed,
         dice.choice(("a", "ab", "abc", "abc", "abc", "abc", "abcd", "abcde")),
         Policy(recovery_waits=dice.random() < 0.7),  # noqa: PLR2004 - mostly
-        tuple(sorted((*_churn(seed, faults), *faults), key=lambda fault: fault.at)),
+        tuple(sorted((*_churn(seed, faults), *_mishaps(seed, faults), *faults), key=lambda fault: fault.at)),
         dice.choice((60.0, 300.0, 1800.0)),
         healing,
         _habits(seed),
@@ -146,6 +150,18 @@ def _churn(seed: int, faults: list[Fault]) -> list[Fault]:
     for fault in dice.choices(faults, k=dice.randint(2, 6) if seed % CHURNS == CHURNS - 1 else 0):
         at = max(0.0, fault.at + dice.choice((-15.0, -3.0, 0.0, 3.0, 15.0)))
         more.append(Fault(at, dice.choice(("starve", "refresh")), dice.randrange(1 << 30), dice.choice(LASTS)))
+    return more
+
+
+def _mishaps(seed: int, faults: list[Fault]) -> list[Fault]:
+    """Losses of the quorum, shortly before some of the other faults, and disks that cannot be read around them."""
+    dice, more = seeded(seed, "mishaps"), list[Fault]()
+    for fault in dice.sample(faults, dice.randint(1, 2) if seed % UNLUCKY == UNLUCKY - 2 else 0):
+        at = max(GROWN, fault.at - dice.choice((0.0, 15.0, 40.0, 100.0)))
+        more.append(Fault(at, dice.choice(MISHAPS).__name__, dice.randrange(1 << 30), dice.choice(LASTS[3:])))
+        for kind in dice.choices(("unreadable", "unreadable_old"), k=dice.randint(0, 3)):
+            when = max(0.0, at + dice.choice((-20.0, 0.0, 10.0, 20.0, 30.0, 60.0)))
+            more.append(Fault(when, kind, dice.randrange(1 << 30), dice.choice(LASTS)))
     return more
 
 
@@ -254,6 +270,21 @@ class Chaos:
             end()
 
         self.stage.later(seconds, ended)
+
+    def lurk(self, whom: Callable[[], Machine | None], strike: Callable[[Machine], None]) -> None:
+        """Strike the first who is found in the next minutes."""
+        end = self.stage.loop.time() + LURK
+
+        def glance() -> None:
+            if (found := whom()) is not None:
+                strike(found)
+            elif self.stage.loop.time() < end:
+                self.stage.later(GLANCE, glance)
+                return
+            self._ends -= 1
+
+        self._ends += 1
+        glance()
 
     def disturb_all(self, what: str) -> None:
         """Something that concerns all of them."""

@@ -86,6 +86,17 @@ class Volume:
         begun = {self.stamp.incarnation} if self.stamp is not None else set()
         return begun | {files.member for files in self.data_sets()}
 
+    def unread(self, place: str) -> str:
+        """Why the disk does not give what lies there; "" when it does."""
+        if self.trouble and not self.unwritable:
+            return self.trouble
+        return self.asides[place].trouble if place in self.asides else ""
+
+    def read(self, place: str) -> None:
+        """Raises `Unavailable` where it does not."""
+        if trouble := self.unread(place):
+            raise Unavailable(trouble)
+
     def wipe(self) -> None:
         """Nothing is on it any more."""
         self.stamp, self.files, self.known, self.paused = None, None, (), False
@@ -142,8 +153,7 @@ class Directory:
     def look(self, *, running: bool) -> Disk:
         """As `DataDirectory.look`."""
         volume = self._volume
-        if volume.trouble and not volume.unwritable:
-            raise Unavailable(volume.trouble)
+        volume.read(MEMBER)
         files, stamp, stamped = volume.files, volume.stamp, volume.stamp is not None
         if stamp is None:
             stamp = self._drawn = self._drawn or self._draw(volume)

@@ -26,6 +26,7 @@ if TYPE_CHECKING:
 
 MOST = 5
 """Machines that a group may grow to."""
+EIO = "input/output error"
 LABELS = (
     *("stamp", "start", "child", "freeze", "restore", "side", "seal", "swap.begin", "swap.aside", "swap.in"),
     *("swap.stamp", "swap.clear", "discard", "aside", "open", "join", "remember", "enrol", "forfeit", "member"),
@@ -217,6 +218,25 @@ def full(chaos: Chaos, machine: Machine, dice: random.Random, lasts: float) -> N
         volume.trouble, volume.unwritable = "the disk is full: free some space; what was there is untouched", True
         machine.kill_etcd(Exit.DISK, "no space is left for the data directory")
     chaos.later(lasts, volume.mend)
+
+
+def unreadable(chaos: Chaos, machine: Machine, dice: random.Random, lasts: float) -> None:
+    """Let the disk give nothing for a while: etcd ends."""
+    del dice
+    volume = machine.volume
+    volume.trouble, volume.unwritable = EIO, False
+    machine.kill_etcd(words=EIO)
+    chaos.later(lasts, volume.mend)
+    chaos.later(lasts, partial(machine.disturb, "the disk can be read"))
+
+
+def unreadable_old(chaos: Chaos, machine: Machine, dice: random.Random, lasts: float) -> None:
+    """Let the disk give nothing of what is set aside, for a while."""
+    del dice
+    for aside in machine.volume.asides.values():
+        aside.trouble = EIO
+        chaos.later(lasts, partial(setattr, aside, "trouble", ""))
+    chaos.later(lasts, partial(machine.disturb, "what is set aside can be read"))
 
 
 def fill(chaos: Chaos, machine: Machine, dice: random.Random, lasts: float) -> None:
@@ -521,8 +541,7 @@ def reclaim(chaos: Chaos, machine: Machine, dice: random.Random, lasts: float) -
 
 def decimate(chaos: Chaos, machine: Machine, dice: random.Random, lasts: float) -> None:
     """Destroy the data of half of the machines, or more; this one's last."""
-    others = [each for _, each in sorted(chaos.stage.machines.items()) if each is not machine]
-    dice.shuffle(others)
+    others = _others(chaos, machine, dice)
     everyone = [*others, machine]
     blows = dice.sample(
         ("replace", "replace", "wipe", "spoil", "reclaim" if chaos.stage.provider.claims else "wipe"), 2
@@ -546,6 +565,105 @@ def waylay(chaos: Chaos, machine: Machine, dice: random.Random, lasts: float) ->
     chaos.lie_in_wait(ambush)
 
 
+def bereave(chaos: Chaos, machine: Machine, dice: random.Random, lasts: float) -> None:
+    """Let half of the others fall behind. Then the rest is replaced, and the leader, or else this one, loses its
+    database: its log goes on from theirs, and from no earlier snapshot. Who is asked for one is hindered."""
+    stage = chaos.stage
+    machine = next((stage.machines[p.machine] for c in stage.clusters.values() if (p := c.leads())), machine)
+    files, others = machine.volume.files, _others(chaos, machine, dice)
+    if files is None or files.log is None:
+        return
+    begins, half, lag = max(0, files.log.index - 3), (len(others) + 1) // 2, dice.choice((10.0, 40.0))
+    for each in others[:half]:
+        blow = dice.choice(("power", "starve", "shrink", "leave"))
+        chaos.strike(blow, each, dice, lag + (dice.choice((0.0, lasts)) if blow in {"power", "starve"} else STAYS))
+
+    def asked() -> Machine | None:
+        loans = (m.agent.world.restoring.work.borrows for m in stage.machines.values() if m.agent is not None)
+        lenders = (stage.machines.get(loan.lender) for loan in loans if loan is not None)
+        return next((lender for lender in lenders if lender is not None and lender.answers), None)
+
+    def hinder(times: int, lender: Machine) -> None:
+        chaos.strike(dice.choice(HINDRANCES), lender, dice, dice.choice((2.0, 12.0, 40.0, lasts)))
+        if times > 1:
+            chaos.later(dice.choice((1.0, 10.0)), lambda: chaos.lurk(asked, partial(hinder, times - 1)))
+
+    def lose() -> None:
+        for each in others[half:]:
+            chaos.strike("replace", each, dice, lasts)
+        if machine.name in stage.machines and machine.volume.files is files:
+            machine.disturb("its database is lost")
+            machine.lose_power()
+            files.unstartable = files.rotten = files.baseless = True
+            files.begins = begins
+            machine.power_on()
+        stage.store.upload = dice.choice((0.0, 5.0, 20.0))
+        chaos.later(lasts, partial(setattr, stage.store, "upload", 0.0))
+        chaos.lurk(asked, partial(hinder, dice.randint(1, 3)))
+
+    chaos.later(lag, lose)
+
+
+def orphan(chaos: Chaos, machine: Machine, dice: random.Random, lasts: float) -> None:
+    """Leave the data of two, and no quorum. The founder is replaced before its first snapshot, as soon as the other has
+    set data aside to join it, which cannot be read then."""
+    stage, others = chaos.stage, _others(chaos, machine, dice)
+    for each in others[1:]:
+        chaos.strike("replace", each, dice, lasts)
+    if len(others[1:]) < len(stage.machines):  # the two would be a quorum
+        chaos.strike("spoil", machine, dice, lasts)
+    before = {aside for volume in stage.volumes() for aside in volume.asides.values()}
+    stage.store.upload = 60.0
+
+    def founder() -> str:
+        return next((c.by for _, c in sorted(stage.judge.charters.items(), reverse=True) if c.founders), "")
+
+    def joining() -> Machine | None:
+        others = (m for name, m in stage.machines.items() if name != founder())
+        return next((m for m in others if not before.issuperset(m.volume.asides.values())), None)
+
+    def strike(joiner: Machine) -> None:
+        chaos.strike(dice.choice(("unreadable_old", "unreadable_old", "unreadable")), joiner, dice, lasts)
+        if founder() in stage.machines:
+            chaos.strike("replace", stage.machines[founder()], dice, lasts)
+
+    chaos.lurk(joining, strike)
+    chaos.later(LURK, partial(setattr, stage.store, "upload", 0.0))
+
+
+def strand(chaos: Chaos, machine: Machine, dice: random.Random, lasts: float) -> None:
+    """One more joins. This one falls behind it; then the others are replaced, and the newcomer's disk gives nothing."""
+    stage = chaos.stage
+
+    def learning() -> Machine | None:
+        running = ((c.members.get(i), p) for c in stage.clusters.values() for i, p in c.running.items())
+        return next((stage.machines[p.machine] for one, p in running if one and one.is_learner and p.served), None)
+
+    def strike(learner: Machine) -> None:
+        for each in _others(chaos, machine, dice):
+            chaos.strike("unreadable" if each is learner else "replace", each, dice, lasts)
+
+    def lag(learner: Machine) -> None:
+        behind = dice.choice((2.0, 5.0, 12.0))
+        chaos.strike(dice.choice(("starve", "power")), machine, dice, behind)
+        chaos.later(behind, partial(strike, learner))
+
+    chaos.strike("grow", machine, dice, lasts)
+    chaos.lurk(learning, lag)
+
+
+def _others(chaos: Chaos, machine: Machine, dice: random.Random) -> list[Machine]:
+    others = [each for _, each in sorted(chaos.stage.machines.items()) if each is not machine]
+    dice.shuffle(others)
+    return others
+
+
+STAYS = 600.0
+"""Seconds for which a lender that was removed is not terminated: less than a play has to be well again."""
+LURK = 120.0
+"""Seconds for which a fault waits for its moment."""
+HINDRANCES = ("power", "power", "unreadable", "hold", "stall", "no_agent", "stop", "late", "cut_store", "one_way")
+"""What keeps a lender from lending."""
 STEPS = ("freeze", "restore", "seal", "swap.begin", "swap.aside", "swap.in", "swap.stamp", "swap.stamp", "swap.clear")
 HALTS = (*("full",) * 8, "hold", "stall", "no_agent", "power", "late", "move", "wipe", "spoil", "replace", "leave")
 """What keeps a node from going on. With a full disk it still reports, from the middle of its step."""
@@ -568,7 +686,10 @@ COMMON: dict[str, Strike] = {
 """What any plan draws from. One more here is another plan for every seed."""
 HABITS = (claims, any_names, impatient)
 """What is so from the beginning of a play, or not at all."""
+MISHAPS = (bereave, orphan, strand)
+"""Losses of the quorum after which the best that is left is not to be had for a while."""
 FAULTS: dict[str, Strike] = COMMON | {
-    strike.__name__: strike for strike in (*HABITS, reclaim, decimate, waylay, starve, refresh)
+    strike.__name__: strike
+    for strike in (*HABITS, reclaim, decimate, waylay, starve, refresh, unreadable, unreadable_old, *MISHAPS)
 }
 """Every fault by its name."""

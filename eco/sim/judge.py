@@ -397,7 +397,8 @@ class Judge:
         return [key for key in self._stage.sound_snapshots() if now - self.stored[key].at > STEADY]
 
     def _reach(self, founder: Machine) -> Reach:
-        """What can be read on machines that the founder has heard for a while, also with another's database."""
+        """What can be read on machines that the founder has heard for a while, also with another's database. What a
+        disk does not give for now counts, unless the cluster is to be available first."""
         network = self._stage.network
         heard = [
             machine
@@ -407,7 +408,13 @@ class Judge:
         ]
         bases = [self.stored[key].log for key in self._sound_snapshots()]
         bases += [f.applied for m in heard if (f := m.volume.files) and f.applied and not f.rotten]
-        return [one for machine in heard for one in self.logs(machine.name, machine.volume, bases)]
+        logs = [one for machine in heard for one in self.logs(machine.name, machine.volume, bases)]
+        if self._stage.policy.recovery_waits:
+            return logs
+        given = {
+            f"{m.name}:{place}" for m in heard for place in (MEMBER, *m.volume.asides) if not m.volume.unread(place)
+        }
+        return [(where, log) for where, log in logs if where in given]
 
     def logs(self, name: str, volume: Volume, bases: Collection[Entry] = ()) -> Reach:
         """The logs on a volume that can be read: with their own databases, or with one of those that have applied

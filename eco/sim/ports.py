@@ -486,6 +486,7 @@ class StageTools(Port):
         progress("copy", 0.5)
         await asyncio.sleep(self._stage.rng.uniform(0.3, 6.0))
         self._machine.alive()
+        self._machine.volume.read(member.parent.name)
         if files is not None and files.log is not None and files.outdated is not None and spare is None:
             kept, last = files.outdated.index, files.log.index
             _write(into / "db", self._stage.new_database(files.outdated))
@@ -530,7 +531,8 @@ class StageTools(Port):
 
     async def own_database(self, member: Path, whose: str) -> Path:
         """As `Tools.own_database`."""
-        del member, whose
+        del whose
+        self._machine.volume.read(member.parent.name)
         files = self._machine.volume.files
         if files is None or files.rotten or files.applied is None:
             raise Corrupt("nothing can be read of it")

@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING
 import pytest
 from msgspec.structs import replace
 
+from eco.core.policy import Policy
 from eco.sim.__main__ import main
 from eco.sim.chaos import LATER, LENGTH, Chaos, Fault, Plan, Played, drawn, play, shrunk
 from eco.sim.etcd import Entry
@@ -93,6 +94,14 @@ def test_an_impatient_person_has_nothing_founded_over_a_founder_that_was_waylaid
     plan = drawn(225)
 
     assert {"impatient", "waylay"} <= {fault.kind for fault in (*plan.habits, *plan.faults)}
+    assert play(plan).founded > 1
+
+
+@pytest.mark.parametrize(("fault", "dice"), [("orphan", 0), ("bereave", 2), ("strand", 5)])
+def test_a_play_awaits_the_best_that_is_left_while_that_is_not_to_be_had(fault: str, dice: int) -> None:
+    """Old data that cannot be read, a lender that is hindered, a learner's disk: going without is convicted."""
+    plan = Plan(1, "abc", Policy(), (Fault(40.0, fault, dice, 200.0),), 1800.0, healing=True)
+
     assert play(plan).founded > 1
 
 
