@@ -16,6 +16,7 @@ from eco.core.model import (
     Beat,
     Charter,
     Data,
+    DataSet,
     Disk,
     Group,
     Holding,
@@ -449,3 +450,16 @@ def test_nor_can_it_be_ordered() -> None:
     _, refusal = considered(o, snapshot=SNAPSHOT.key, accept=True)
 
     assert refusal.startswith(f"{SNAPSHOT.key} is corrupt: a has found it corrupt")
+
+
+@pytest.mark.parametrize("accept", [False, True])
+def test_old_data_is_not_promised_where_the_cluster_would_begin_empty(*, accept: bool) -> None:
+    """Without a charter and a snapshot the agents know nothing but a birth."""
+    old = {"a": (), "b": (DataSet("b", "old", 1, "ib", 2, 60),), "c": ()}
+    empty = {n: report(n, holding=Holding.EMPTY, generation=0, last_index=0, aside=old[n]) for n in NAMES}
+    o = replace(look(**empty), registry=Known(RegistryView("", "")))
+
+    seen, _ = considered(o, accept=accept)
+
+    assert seen.source == ""
+    assert ("it would begin empty" in seen.loss) is accept
