@@ -318,4 +318,4 @@ def _remedies(view: View, source: DataSet | Snapshot | None) -> tuple[str, ...]:
     unknown = {v.name for voters in view.voter_sets for v in voters if view.evidence(v) is Evidence.UNKNOWN}
     told = [f"--lost {name}: if you know that its disk will never come back" for name in sorted(unknown)]
     empty = "--accept-data-loss: to begin an empty cluster in its place"
-    return tuple(told) if told or source is not None else (empty,)
+    return tuple(told) if told or source is not None or survivors.archive_of(view) is None else (empty,)

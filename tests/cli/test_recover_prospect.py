@@ -457,9 +457,19 @@ def test_old_data_is_not_promised_where_the_cluster_would_begin_empty(*, accept:
     """Without a charter and a snapshot the agents know nothing but a birth."""
     old = {"a": (), "b": (DataSet("b", "old", 1, "ib", 2, 60),), "c": ()}
     empty = {n: report(n, holding=Holding.EMPTY, generation=0, last_index=0, aside=old[n]) for n in NAMES}
-    o = replace(look(**empty), registry=Known(RegistryView("", "")))
+    o = replace(look(), peers=empty, registry=Known(RegistryView("", "")))
 
     seen, _ = considered(o, accept=accept)
 
     assert seen.source == ""
     assert ("it would begin empty" in seen.loss) is accept
+
+
+def test_no_empty_cluster_is_advised_while_the_snapshots_are_not_known() -> None:
+    lost = look(gone=NAMES)
+    refused = replace(lost, archive=Unknown("snapshots/newest.json cannot be read"))
+
+    (none, _), (unknown, _) = considered(lost), considered(refused)
+
+    assert "--accept-data-loss" in none.remedies[0]
+    assert unknown.remedies == ()
