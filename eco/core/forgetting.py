@@ -70,7 +70,7 @@ def ever_committed(view: View, memory: Memory) -> int:
 
 def _may_start(view: View, voters: tuple[Voter, ...], committed: int, *, early: bool) -> bool:
     """Whether I lack nothing, or nobody who does was set back; or I am one of the fewer of these voters that lack
-    something and may run: who runs already, then who comes first by name; not who is paused, or is not heard of soon.
+    something and may run: who runs already, then who comes first by id; not who is paused, or is not heard of soon.
     Nor who was set back, and is not needed, or hears too few for a quorum: the silent may be images that run.
     """
     reach, peers = view.logs, _peers(view)
@@ -105,7 +105,7 @@ def _is_early(view: View, voters: tuple[Voter, ...], lacking: list[Voter]) -> bo
     """Whether I am none of those that lack something, or one of the first of them: fewer than elect a leader.
 
     Who runs comes first, and who was set back last: a peer that has not heard of a loss yet leaves those out, and may
-    be starting this moment.
+    be starting this moment. Ids decide the rest: without store and provider a log's voters have no names.
 
     Where two sets may be in force, they have to choose the same: an odd one prefers who is in
     both, and an even one, which may have room for one more than the odd one beside it, who is only in this.
@@ -114,10 +114,10 @@ def _is_early(view: View, voters: tuple[Voter, ...], lacking: list[Voter]) -> bo
     both, even = set.intersection(*({v.member_id for v in each} for each in view.known_sets)), len(voters) % 2 == 0
 
     def rank(v: Voter) -> tuple[bool, bool, bool, str]:
-        return v.member_id not in runs, v.member_id in view.reverted, (v.member_id in both) is even, v.name
+        return v.member_id not in runs, v.member_id in view.reverted, (v.member_id in both) is even, v.member_id
 
-    names = [v.name for v in sorted(lacking, key=rank)]
-    return view.o.me in names[: majority(len(voters)) - 1] or view.o.me not in names
+    ids = [v.member_id for v in sorted(lacking, key=rank)]
+    return view.my_id in ids[: majority(len(voters)) - 1] or view.my_id not in ids
 
 
 def _behind(view: View, voters: tuple[Voter, ...], committed: int) -> str:
@@ -125,11 +125,11 @@ def _behind(view: View, voters: tuple[Voter, ...], committed: int) -> str:
     here = [v for v in voters if v.member_id in view.logs and view.evidence(v) not in LOST]
     reach = {v.name: view.logs[v.member_id] for v in here}
     most = max(reach, key=lambda name: (reach[name], name), default="")
-    paused = {r.name for r in _paused(view)}
-    lacking = [v for v in here if reach[v.name] < reach[most] and v.name not in paused]
+    paused = {r.member_id: r.name for r in _paused(view)}
+    lacking = [v for v in here if reach[v.name] < reach[most] and v.member_id not in paused]
     if _is_early(view, voters, lacking):
         return ""
-    leads = "is paused: run `eco resume` there" if most in paused else "leads first"
+    leads = "is paused: run `eco resume` there" if most in paused.values() else "leads first"
     return f"entries up to {committed} were committed, and nobody has them: {most} has most of them, and {leads}"
 
 

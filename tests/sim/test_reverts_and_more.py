@@ -244,6 +244,28 @@ def test_machines_from_images_lead_nobody_who_has_more(together: bool) -> None: 
     told("abc", story, snapshots_every=OFTEN)
 
 
+@pytest.mark.parametrize("blind", ["abc", "a", "b"])
+@pytest.mark.parametrize("throw", range(2))
+def test_machines_from_images_take_turns_without_store_and_provider(blind: str, throw: int) -> None:
+    """Their logs know the voters by id and address, and nothing gives those names."""
+
+    async def story(stage: Stage) -> None:
+        await restore_two_machines(stage)
+        stage.machines["c"].set_paused(paused=True)
+        stage.store.down, stage.provider.cut = "503", set(blind)
+
+        on(stage)
+        await stage.for_seconds(60)
+        stage.machines["c"].set_paused(paused=False)
+        await stage.until(lambda stage: stage.scene().count("SERVING") == 3, WELL, "all serve")
+        stage.store.down, stage.provider.cut = "", set()
+
+        await stage.until(healthy("abc"), WELL, "well")
+        assert generations(stage) == [1]
+
+    told("abc", story, snapshots_every=OFTEN, throw=throw)
+
+
 def test_copies_of_the_machines_register_nothing_for_ever() -> None:
     """A drill in a closed network, with the real store: the cluster itself counts on there."""
 
