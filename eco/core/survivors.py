@@ -176,10 +176,10 @@ def unmounted(view: View) -> set[str]:
 
 
 def passing(view: View) -> list[str]:
-    """The voters whose data went with their pods. That a pod is gone does not tell that it has ended: deleted by force,
-    it may run on behind a partition."""
-    lost = {Evidence.WIPED, Evidence.GONE}
-    voters = [v for voters in view.voter_sets for v in voters if v.medium is Medium.EPHEMERAL]
+    """The voters whose data went with their pods, or their slots. That a pod is gone does not tell that it has ended:
+    deleted by force, it may run on behind a partition. And a list that lacks slot and volume may be older than both."""
+    lost, everyone = {Evidence.WIPED, Evidence.GONE}, (v for voters in view.voter_sets for v in voters)
+    voters = [v for v in everyone if v.medium is Medium.EPHEMERAL or (view.deleted(v) and not view.presence(v.name))]
     return sorted({v.name for v in voters if view.evidence(v) in lost})
 
 
