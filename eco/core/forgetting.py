@@ -172,7 +172,7 @@ def lack(view: View, memory: Memory) -> Lack:
         known = Lack(view.generation, committed if disk.last_index < committed else 0)
     peers = _peers(view)
     read = [r for r in peers if r.holding is Holding.HOLDING or r.committed]  # by its agent, before its etcd ran
-    short = {view.my_id, *(r.member_id for r in read if view.is_own(r) and r.last_index < known.index)}
+    short = {view.my_id, *(r.member_id for r in read if r.last_index < known.index and not view.is_copy(r))}
     voters = view.known_sets[-1]
     most = known.most or (bool(voters) and sum(v.member_id in short for v in voters) >= majority(len(voters)))
     return Lack(known.generation, known.index, most=most and all(r.last_index < known.index for r in peers))

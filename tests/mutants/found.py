@@ -1863,4 +1863,25 @@ FOUND = (
         "read_of:",
         "tests/etcd/test_datadir_recovery.py::test_an_old_data_set_that_is_copied_in_counts_whole_once_it_is",
     ),
+    mutant(
+        "found: turns go by name",
+        "eco/core/forgetting.py",
+        "or view.my_id not in ids",
+        "or view.o.me not in [v.name for v in lacking]",
+        "tests/sim/test_reverts_and_more.py::test_machines_from_images_take_turns_without_store_and_provider",
+    ),
+    mutant(
+        "found: an old list is believed at once",
+        "eco/core/survivors.py",
+        "(view.deleted(v) and not view.presence(v.name))",
+        "False",
+        "tests/sim/test_old_lists.py::test_voters_that_are_newer_than_the_list_are_not_gone",
+    ),
+    mutant(
+        "found: a copy lacks for its original",
+        "eco/core/forgetting.py",
+        " and not view.is_copy(r)",
+        "",
+        "tests/sim/test_copied_disks.py::test_a_voter_that_lagged_and_an_old_copy_are_no_majority_that_was_set_back",
+    ),
 )
