@@ -247,7 +247,7 @@ def _side(step: Restore, disk: Disk, o: Observation, drawn: Callable[[], str]) -
         origin=Origin.SURVIVOR if isinstance(step.source, DataSet) else Origin.SNAPSHOT,
         source=source,
         bump=bump,
-        reach=(disk.last_term, disk.last_index),
+        reach=disk.reach(source),
     )
 
 

@@ -428,7 +428,7 @@ class Side(Struct, frozen=True):
     `source` says where the data comes from (a `DataSet`'s place, or a snapshot's key); `bump`: its
     revisions are raised and marked compacted, because the reseed may be lossy. `swapping`: the charter is ours, and
     the swap has begun. `forfeited`: the charter is ours, and it cannot be restored any more. `reach`: term and
-    index of the last entry in `member/` when it was begun.
+    index of the last entry of that data set when it was begun.
     """
 
     number: int
@@ -548,11 +548,18 @@ class Disk(Struct, frozen=True):
 
     @property
     def outgrown(self) -> bool:
-        """Whether the side directory is made of `member/`, and somebody has run etcd on that since."""
+        """Whether the data set that the side directory is made of has grown since: somebody has run etcd on it, or
+        was still copying it."""
         side = self.stamp.side
-        if side is None or side.source != MEMBER or side.swapping or side.reach is None:
+        if side is None or side.swapping or side.reach is None:
             return False
-        return (self.last_term, self.last_index) > side.reach
+        return self.reach(side.source) > side.reach
+
+    def reach(self, place: str) -> tuple[int, int]:
+        """Term and index of the last entry of the data set there; zeros where there is none."""
+        if place == MEMBER:
+            return self.last_term, self.last_index
+        return next(((s.last_term, s.last_index) for s in self.aside if s.place == place), (0, 0))
 
     @property
     def given_up(self) -> tuple[DataSet, ...]:

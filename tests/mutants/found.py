@@ -68,7 +68,7 @@ FOUND = (
     mutant(
         "found: what was made ready stays so when its log has grown",
         "eco/core/model.py",
-        "return (self.last_term, self.last_index) > side.reach",
+        "return self.reach(side.source) > side.reach",
         "return False",
         f"{MISTAKES}what_a_person_has_etcd_write_on_frozen_data_is_kept",
     ),

@@ -308,7 +308,7 @@ TRACES = (
                 "{stamp.pledge.number if stamp.pledge else 0} - {0}",
             ),
             Edit(CLAIMING, "mine = side is not None and side.number == step.number\n", "mine = False\n"),
-            Edit("eco/core/model.py", "return (self.last_term, self.last_index) > side.reach", "return False"),
+            Edit("eco/core/model.py", "return self.reach(side.source) > side.reach", "return False"),
             Edit(
                 RESEEDING,
                 "same = side.number == restored.number == view.next_number and side.source",

@@ -3,11 +3,17 @@
 from __future__ import annotations
 
 from dataclasses import replace
+from typing import TYPE_CHECKING
 
+from eco.core.model import DataSet
+from eco.sim.disk import Aside
 from eco.sim.stage import Stage, healthy
 from tests.sim.stories import LONG, WELL, destroy, followers, founded, generations, leader, told, wipe
 from tests.sim.test_lent_databases import said
 from tests.sim.test_set_back import power_cycled
+
+if TYPE_CHECKING:
+    from eco.sim.machine import Machine
 
 
 def test_a_log_that_gave_nothing_counts_again_once_it_is_mended() -> None:
@@ -59,3 +65,41 @@ def test_that_etcd_died_of_a_wrong_disk_is_not_held_against_the_right_one() -> N
         assert generations(stage) == [1]
 
     told("abc", story)
+
+
+def test_a_data_set_that_was_still_being_copied_is_made_ready_again() -> None:
+    async def story(stage: Stage) -> None:
+        await stage.for_seconds(100)
+        longest, (behind, third) = leader(stage), followers(stage)
+        behind.lose_power()
+        await stage.for_seconds(10)
+        longest.lose_power()
+        part, whole = rescued(behind), rescued(longest)
+        for machine in (longest, behind, third):
+            wipe(machine)
+        volume = longest.volume
+        volume.asides["rescued"] = part
+        await stage.until(lambda _: 2 in volume.sides, WELL, "the part that is there is begun with")
+        third.lose_power()
+        await stage.until(lambda _: volume.sides[2].restored is not None, WELL, "it is ready")
+        assert generations(stage) == [1]
+
+        volume.asides["rescued"] = whole
+        third.power_on()
+
+        await stage.until(founded(2), WELL, "founded")
+        loss = stage.judge.charters[2].loss
+        assert loss is not None
+        assert loss.index == whole.data.last_index > part.data.last_index
+
+    told("abc", story)
+
+
+def rescued(machine: Machine) -> Aside:
+    """Its data, as a person would copy it into `eco/old/`."""
+    stamp, files = machine.volume.stamp, machine.volume.files
+    assert stamp is not None
+    assert files is not None
+    assert files.log is not None
+    data = DataSet(machine.name, "rescued", stamp.generation, stamp.incarnation, *files.log.rank)
+    return Aside(data, files, stamp.cluster, stamp.registry_id)
