@@ -125,6 +125,9 @@ def _obstacle(view: View, source: DataSet | Snapshot | None, policy: Policy) -> 
         return obstacle or survivors.no_source(view)
     if isinstance(source, DataSet) and (hindered := claims.unready(view, source.holder)):
         return f"{source.holder} holds the best data; {hindered}"
+    troubles = [f"{name}: {r.unable}" for name, r in sorted(view.reports.items()) if r.unable]
+    if isinstance(source, Snapshot) and not survivors.ordered(view) and 0 < len(troubles) == len(view.reports):
+        return f"every node has trouble; {troubles[0]}"
     holder = view.reports.get(source.holder) if isinstance(source, DataSet) else None
     return f"{holder.name} holds the best data, and has trouble: {holder.unable}" if holder and holder.unable else ""
 

@@ -204,6 +204,17 @@ def test_a_holder_of_the_best_data_whose_disk_is_full_is_in_the_way() -> None:
     assert seen.obstacle == "c holds the best data, and has trouble: free some space"
 
 
+def test_a_snapshot_that_no_node_can_restore_is_in_the_way() -> None:
+    keyless: dict[str, Any] = {
+        name: report(name, holding=Holding.EMPTY, incarnation="new", unable="no key") for name in NAMES
+    }
+    one_has_it = {**keyless, "c": report("c", holding=Holding.EMPTY, incarnation="new")}
+
+    assert considered(look((SNAPSHOT,), **keyless))[0].obstacle == "every node has trouble; a: no key"
+    assert considered(look((SNAPSHOT,), **one_has_it))[0].obstacle == ""
+    assert considered(look((SNAPSHOT,), **keyless), snapshot="x")[0].obstacle == "", "it may be of another snapshot"
+
+
 def test_every_set_that_may_be_in_force_is_shown() -> None:
     grown = (*VOTERS, Voter("d", "4", ("http://d:2380",), "id", "d"))
     o = look(a=report("a"))
