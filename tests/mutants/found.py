@@ -1884,4 +1884,11 @@ FOUND = (
         "",
         "tests/sim/test_copied_disks.py::test_a_voter_that_lagged_and_an_old_copy_are_no_majority_that_was_set_back",
     ),
+    mutant(
+        "found: only member/ can be outgrown",
+        "eco/core/model.py",
+        "if side is None or side.swapping or side.reach is None:",
+        "if side is None or side.source != MEMBER or side.swapping or side.reach is None:",
+        "tests/sim/test_data_that_is_put_right.py::test_a_data_set_that_was_still_being_copied_is_made_ready_again",
+    ),
 )
