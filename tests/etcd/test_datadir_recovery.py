@@ -30,7 +30,7 @@ from tests.etcd.test_datadir import PowerCut, cut_at, cut_everywhere
 from tests.support import wait_until
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Callable, Iterator
     from pathlib import Path
 
     from eco.etcd.install import Binaries
@@ -282,8 +282,16 @@ def test_what_was_set_aside_reaches_as_far_as_its_own_database(whose: str, reach
     assert [(aside.last_term, aside.last_index) for aside in data.look(running=False).aside] == [(2, reach)]
 
 
-def failing(*_: object) -> bytes:
-    raise OSError(errno.EIO, os.strerror(errno.EIO))
+def failing(data: EtcdDirectory) -> Callable[[int, int, int], bytes]:
+    """`os.pread` of a disk that gives nothing of the databases there."""
+    pread, databases = os.pread, [path.stat() for path in data.path.rglob("snap/*db")]
+
+    def read(file: int, size: int, at: int) -> bytes:
+        if any(os.path.samestat(os.fstat(file), each) for each in databases):
+            raise OSError(errno.EIO, os.strerror(errno.EIO))
+        return pread(file, size, at)
+
+    return read
 
 
 @pytest.mark.parametrize("name", ["db", f"{25:016x}.snap.db"])
@@ -295,7 +303,7 @@ def test_a_database_that_could_not_be_read_for_a_moment_is_read_again(
     (data.path / "member" / "snap" / "db").unlink()
     (data.path / "member" / "snap" / name).write_bytes(database(25, members=(Member("a1", "a", ()),), term=2))
     with monkeypatch.context() as disk:
-        disk.setattr(os, "pread", failing)
+        disk.setattr(os, "pread", failing(data))
         assert data.look(running=False).last_index == 1
 
     assert data.look(running=False).last_index == 25
@@ -310,7 +318,7 @@ def test_an_old_database_that_could_not_be_read_for_a_moment_is_read_again(
     (data.path / "member" / "snap" / "db").write_bytes(database(25, members=(Member("a1", "a", ()),), term=2))
     data.set_aside("aside", "damaged", replace(THEN, generation=0))
     with monkeypatch.context() as disk:
-        disk.setattr(os, "pread", failing)
+        disk.setattr(os, "pread", failing(data))
         assert [aside.last_index for aside in data.look(running=False).aside] == [1]
     if restarts:
         data.close()
@@ -326,7 +334,7 @@ def test_a_log_is_not_read_again_at_every_look_while_its_database_cannot_be(
     write_member(data.path, "a1", "c1")
     if aside:
         data.set_aside("aside", "damaged", replace(THEN, generation=0))
-    monkeypatch.setattr(os, "pread", failing)
+    monkeypatch.setattr(os, "pread", failing(data))
     first = data.look(running=False)
 
     (segment,) = data.path.rglob("*.wal")
