@@ -16,13 +16,19 @@ if TYPE_CHECKING:
     from eco.sim.machine import Machine
 
 
+async def off_in_turn(stage: Stage) -> tuple[Machine, Machine, Machine]:
+    """The leader, which has lost its power; a follower that had lost its ten seconds before; and the third."""
+    await stage.for_seconds(100)
+    longest, (behind, third) = leader(stage), followers(stage)
+    behind.lose_power()
+    await stage.for_seconds(10)
+    longest.lose_power()
+    return longest, behind, third
+
+
 def test_a_log_that_gave_nothing_counts_again_once_it_is_mended() -> None:
     async def story(stage: Stage) -> None:
-        await stage.for_seconds(100)
-        longest, (behind, destroyed) = leader(stage), followers(stage)
-        behind.lose_power()
-        await stage.for_seconds(10)
-        longest.lose_power()
+        longest, behind, destroyed = await off_in_turn(stage)
         destroy(stage, destroyed.name)
         right = longest.volume.files
         assert right is not None
@@ -69,11 +75,7 @@ def test_that_etcd_died_of_a_wrong_disk_is_not_held_against_the_right_one() -> N
 
 def test_a_data_set_that_was_still_being_copied_is_made_ready_again() -> None:
     async def story(stage: Stage) -> None:
-        await stage.for_seconds(100)
-        longest, (behind, third) = leader(stage), followers(stage)
-        behind.lose_power()
-        await stage.for_seconds(10)
-        longest.lose_power()
+        longest, behind, third = await off_in_turn(stage)
         part, whole = rescued(behind), rescued(longest)
         for machine in (longest, behind, third):
             wipe(machine)
