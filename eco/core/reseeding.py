@@ -156,7 +156,8 @@ def frozen(view: View, memory: Memory, policy: Policy) -> Step:
         return burn
     if not breach(view, frozenset(pledge.lost)) and not view.orders:
         return Burn(pledge.number, "no voter set is broken any more: burn the number that I am frozen for")
-    return lend(view) or claim(view, memory, policy)
+    step = lend(view) or claim(view, memory, policy)
+    return Hold(f"{view.outgrown}; {step.because}") if view.outgrown and isinstance(step, Hold) else step
 
 
 def lend(view: View) -> Step | None:

@@ -18,6 +18,7 @@ from tests.sim.stories import (
     destroy,
     followers,
     founded,
+    frozen,
     generations,
     holds,
     leader,
@@ -240,6 +241,34 @@ def test_machines_from_images_lead_nobody_who_has_more(together: bool) -> None: 
 
         await stage.until(healthy("abc"), WELL, "well")
         assert generations(stage) == [1]
+
+    told("abc", story, snapshots_every=OFTEN)
+
+
+def test_images_of_members_that_were_replaced_say_so_while_they_wait() -> None:
+    """Whom they await is half of it: who says that the third is lost has to know what these disks are."""
+
+    async def story(stage: Stage) -> None:
+        before = await power_cycled(stage)
+        for name in "ab":
+            wipe(stage.machines[name])
+            await stage.for_seconds(OFTEN)
+            await stage.until(healthy("abc"), WELL, "well")
+        await stage.for_seconds(2 * OFTEN)
+        off(stage)
+        for name in "ab":
+            volume, disk = stage.machines[name].volume, before[name]
+            volume.stamp, volume.files = disk.stamp, disk.files
+
+        on(stage, "ab")
+        await stage.until(frozen(stage.machines["a"]), WELL, "frozen")
+        await stage.for_seconds(30)
+
+        agent = stage.machines["a"].agent
+        assert agent is not None
+        assert agent.decision is not None
+        assert "a member that was replaced since" in agent.decision.because
+        assert "awaiting c" in agent.decision.because
 
     told("abc", story, snapshots_every=OFTEN)
 
