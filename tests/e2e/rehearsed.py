@@ -144,6 +144,7 @@ class Player:
             case Begin():
                 self.fleet.start()
                 self.expect(Expect(Healthy(tuple(self.fleet.nodes))))
+                eventually(lambda: self.fleet.ledger.refresh().puts, SOON, "clients have begun to write")
             case Do(verb, names, lasts) as done:
                 self.do(done)
                 if lasts is not None:
