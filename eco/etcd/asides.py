@@ -37,8 +37,8 @@ _LONGEST = 1 << 20
 
 class Aside(Struct, frozen=True):
     """A data set that was set aside, and the cluster and registry it is of. `read_of` are the names, sizes,
-    times and inodes of the files that were read. `partly`: the disk did not give its database, and its log counts
-    alone."""
+    times and inodes of the files that were read. `partly`: the disk did not give all of them; without its database, its
+    log counts alone."""
 
     data: DataSet
     cluster: str = ""
@@ -68,6 +68,7 @@ def _holds(member: Path) -> bool:
 
 def _read(path: Path, holder: str, known: Aside | None, durable: Durable) -> Aside:
     stamp = path / "stamp.json"
+    read_of: tuple[tuple[str, int, int, int], ...] = ()
     try:
         segments = wal.segments_if_any(path / MEMBER / "wal")
         read_of = tuple(map(version, (*segments, *([stamp] if exists(stamp) else []))))
@@ -80,7 +81,7 @@ def _read(path: Path, holder: str, known: Aside | None, durable: Durable) -> Asi
             return replace(remembered, data=replace(remembered.data, holder=holder))
         aside = replace(_judged(path, holder, stamp.read_bytes() if exists(stamp) else b""), read_of=read_of)
     except OSError as fault:
-        return _unread(holder, path.name, fault)
+        return replace(_unread(holder, path.name, fault), read_of=read_of, partly=True)
     with suppress(Unavailable):  # on a full or read-only disk it is read again by the next agent
         durable.replace("reach", path / _REACH, dump(aside))
     return aside

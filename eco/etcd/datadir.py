@@ -389,7 +389,7 @@ class EtcdDirectory:
     def _set_asides(self, stamp: Stamp, *, running: bool) -> tuple[DataSet, ...]:
         """The data sets below `eco/old/` that hold anything, of my cluster and registry as far as either is known.
 
-        A database that the disk did not give is asked for again, but not beside an etcd that runs: it may be slow.
+        What the disk did not give is asked for again, but not beside an etcd that runs: it may be slow.
         """
         known = {name: aside for name, aside in self._asides.items() if running or not aside.partly}
         self._asides = asides.look(self._old, self._me, known, self._durable)

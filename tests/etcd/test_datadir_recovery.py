@@ -282,12 +282,12 @@ def test_what_was_set_aside_reaches_as_far_as_its_own_database(whose: str, reach
     assert [(aside.last_term, aside.last_index) for aside in data.look(running=False).aside] == [(2, reach)]
 
 
-def failing(data: EtcdDirectory) -> Callable[[int, int, int], bytes]:
-    """`os.pread` of a disk that gives nothing of the databases there."""
-    pread, databases = os.pread, [path.stat() for path in data.path.rglob("snap/*db")]
+def failing(data: EtcdDirectory, pattern: str = "snap/*db") -> Callable[[int, int, int], bytes]:
+    """`os.pread` of a disk that gives nothing of these files there: the databases."""
+    pread, files = os.pread, [path.stat() for path in data.path.rglob(pattern)]
 
     def read(file: int, size: int, at: int) -> bytes:
-        if any(os.path.samestat(os.fstat(file), each) for each in databases):
+        if any(os.path.samestat(os.fstat(file), each) for each in files):
             raise OSError(errno.EIO, os.strerror(errno.EIO))
         return pread(file, size, at)
 
@@ -411,6 +411,22 @@ def test_an_old_data_set_that_cannot_be_read_is_told(data: EtcdDirectory) -> Non
 
     assert (aside.place, aside.generation, aside.damage[:18]) == (place.name, 3, "it cannot be read:")
     assert [each.damage for each in data.look(running=False).aside] == [""]
+
+
+def test_an_old_log_that_the_disk_does_not_give_is_not_read_again_beside_an_etcd_that_runs(
+    data: EtcdDirectory, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """Such a look is made on the event loop, and would read all that comes before the bad sector."""
+    data.stamp("test", replace(OLD, pledge=None, side=None))
+    write_member(data.path, "a1", "c1")
+    data.set_aside("aside", "damaged", replace(THEN, generation=0))
+    with monkeypatch.context() as disk:
+        disk.setattr(os, "pread", failing(data, "*.wal"))
+        (unread,) = data.look(running=False).aside
+
+    assert unread.is_unread
+    assert data.look(running=True).aside == (unread,)
+    assert [aside.last_index for aside in data.look(running=False).aside] == [1]
 
 
 def test_old_data_sets_that_cannot_be_listed_are_not_taken_for_none(data: EtcdDirectory) -> None:
