@@ -103,12 +103,10 @@ def _unread(holder: str, place: str, fault: OSError) -> Aside:
 
 
 def _remembered(file: Path) -> Aside | None:
-    if not exists(file) or file.stat().st_size > _LONGEST:
-        return None
     try:
-        return parse(Aside, file.read_bytes(), str(file))
-    except Corrupt as fault:
-        _logger.debug("It is read again: %s", fault)
+        return parse(Aside, file.read_bytes(), str(file)) if file.stat().st_size <= _LONGEST else None
+    except (OSError, Corrupt) as fault:
+        _logger.debug("The log is read: %s", fault)
         return None
 
 

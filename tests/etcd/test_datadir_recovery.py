@@ -379,6 +379,20 @@ def test_the_end_of_an_old_log_is_read_once_and_for_all_agents(data: EtcdDirecto
     assert b'"last_index":1' in reach.read_bytes()
 
 
+def test_an_old_log_is_read_again_where_what_it_said_cannot_be(data: EtcdDirectory) -> None:
+    data.stamp("test", replace(OLD, pledge=None, side=None))
+    write_member(data.path, "a1", "c1")
+    data.set_aside("aside", "damaged", replace(THEN, generation=0))
+    (aside,) = data.look(running=False).aside
+    data.close()
+
+    reach = data.place(aside.place) / "reach.json"
+    reach.unlink()
+    reach.symlink_to(reach)
+
+    assert data.look(running=False).aside == (aside,)
+
+
 @pytest.mark.parametrize("late", ["stamp.json", "member/wal", "member/snap"])
 def test_an_old_data_set_that_is_copied_in_counts_whole_once_it_is(late: str, data: EtcdDirectory) -> None:
     data.stamp("test", replace(OLD, pledge=None, side=None))
