@@ -9,7 +9,7 @@ from msgspec import Struct
 
 from eco.core import survivors
 from eco.core.quorum import majority
-from eco.core.seeding import listed
+from eco.core.seeding import asides, listed
 from eco.core.sight import Known, Unknown
 from eco.core.view import LOST, Evidence, View
 from eco.errors import Refused
@@ -116,7 +116,8 @@ def _lost(view: View, name: str) -> set[tuple[str, str]]:
     unknown |= {(name, v.incarnation) for v in former if view.evidence(v) is Evidence.UNKNOWN}
     if not in_force and not past and not unknown:
         known = sorted({v.name for voters in view.voter_sets for v in voters})
-        raise Refused(f"no voter is called {name}; the voters are {listed(known)}")
+        others = f"the voters are {listed(known)}" if known else "no record names any"
+        raise Refused(f"no voter is called {name}; {others}")
     silent = [v for v in past if _is_silent(view, v)]
     for voter in in_force or ([] if silent else past):
         _check_silence(view, voter)
@@ -176,9 +177,15 @@ def person() -> str:
 def _unfounded(view: View) -> str:
     """Why there is no recovery without a charter."""
     holders = sorted(r.name for r in view.reports.values() if r.holding.is_something)
+    mend = "mount its store, or mend eco.snapshot and eco.cluster"
+    old = max(asides(view), key=lambda s: (s.generation, s.last_term, s.last_index), default=None)
+    if not holders and old is not None:
+        found = f"eco/old/{old.place} of {old.holder} holds data of an earlier cluster"
+        back = "stop eco there, move its member/ back into the data directory and its stamp.json into eco/, start eco"
+        return f"this store has no charter, and {found}: {mend}; or, to go on from that data, {back}"
     if not holders:
-        mend = "if the cluster has lived, mount its store, or mend eco.snapshot and eco.cluster"
-        return f"neither this store nor a disk tells of a generation, so there is nothing to recover; {mend}"
+        nothing = "neither this store nor a disk tells of a generation, so there is nothing to recover"
+        return f"{nothing}; if the cluster has lived, {mend}"
     unknown = f"the data of {listed(holders)} is of a cluster that has not served under eco yet, and was not registered"
     force = "stop eco on the node with the longest log, run `etcd --force-new-cluster` on its data until that serves"
     return f"{unknown}; if its majority is lost for good, {force}, and start eco again, with the others empty"

@@ -253,7 +253,7 @@ def test_no_sentence_is_said_of_what_is_not_known() -> None:
             ("b",),
             "generation 1 serves, through a",
         ),
-        (replace(look(), registry=Known(RegistryView("r", "k"))), ("b",), "no voter is called b"),
+        (replace(look(), registry=Known(RegistryView("r", "k"))), ("b",), "no voter is called b; no record names any"),
         (replace(look(), registry=Known(RegistryView("r", "k"))), (), "if the cluster has lived, mount its store"),
         (
             replace(look(a=report("a", generation=0)), registry=Known(RegistryView("r", "k"))),
@@ -474,6 +474,16 @@ def test_old_data_is_not_promised_where_the_cluster_would_begin_empty(*, accept:
 
     assert seen.source == ""
     assert ("it would begin empty" in seen.loss) is accept
+
+
+def test_old_data_is_named_where_nothing_else_tells_of_a_generation() -> None:
+    old = (DataSet("b", "first", 1, "ib", 2, 90), DataSet("b", "old", 2, "ic", 2, 60))
+    empty = report("b", holding=Holding.EMPTY, generation=0, last_index=0, aside=old)
+
+    _, refusal = considered(replace(look(b=empty), registry=Known(RegistryView("", ""))))
+
+    assert refusal.startswith("this store has no charter, and eco/old/old of b holds data of an earlier cluster")
+    assert "move its member/ back" in refusal
 
 
 def test_no_empty_cluster_is_advised_while_the_snapshots_are_not_known() -> None:
