@@ -8,8 +8,6 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from msgspec.structs import replace
-
 from eco.core import forgetting
 from eco.core.claims import ORIGINAL, copied
 from eco.core.decision import CHARTER, Cautions
@@ -56,7 +54,7 @@ def _offered(view: View, told: Cautions) -> tuple[DataSet, ...]:
             sets.append(
                 DataSet(name, MEMBER, r.generation, r.incarnation, r.last_term, r.last_index, "", r.registry_id)
             )
-        sets += [replace(aside, holder=name) for aside in r.aside]
+        sets += r.aside
     return tuple(sets)
 
 

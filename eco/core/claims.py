@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING
 
 from eco.core.model import Holding, Medium, Presence
 from eco.core.quorum import majority
-from eco.core.seeding import asides, excused, listed, obstacle_to_birth, to_watch, unwatched_word
+from eco.core.seeding import excused, listed, obstacle_to_birth, to_watch, unwatched_word
 from eco.core.sight import Known, Unknown
 from eco.core.survivors import (
     archive_of,
@@ -281,7 +281,7 @@ def _fallen_silent(view: View, memory: Memory, policy: Policy) -> str:
 
 def _unread_asides(view: View, memory: Memory, policy: Policy) -> str:
     """What was set aside, and cannot be read, may be the longest log; unless it is of an earlier generation."""
-    unread = [aside for aside in asides(view) if aside.is_unread]
+    unread = [aside for aside in view.asides if aside.is_unread]
     if not unread or not _may_gain(view, memory, policy) or any(order.accept_data_loss for order in view.orders):
         return ""
     reached = source.generation if (source := best(view)) is not None else 0

@@ -435,7 +435,7 @@ def _source(view: View, disk: Disk, side: Side) -> DataSet | Snapshot | None:
     archive = archive_of(view)
     if side.origin is Origin.SNAPSHOT:
         return next((s for s in archive.snapshots if s.key == side.source), None) if archive else None
-    mine = [replace(aside, holder=view.o.me) for aside in disk.aside]
+    mine = [*disk.aside]
     if disk.data is Data.ABSENT:  # in the middle of a swap it was set aside
         mine += [replace(aside, place=MEMBER) for aside in mine if aside.incarnation == disk.stamp.incarnation]
     else:

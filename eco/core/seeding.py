@@ -11,9 +11,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from msgspec.structs import replace
-
-from eco.core.model import DataSet, Holding, Instance, Loss, Origin, Presence, Report, Verdict, Voter
+from eco.core.model import Holding, Instance, Loss, Origin, Presence, Report, Verdict, Voter
 from eco.core.quorum import majority
 from eco.core.sight import Known, Unknown
 from eco.core.steps import Found, Hold, Start, Step
@@ -46,7 +44,7 @@ def birth(view: View, memory: Memory, policy: Policy) -> Step:
 def _given_up(view: View, memory: Memory) -> Loss | None:
     """What an empty cluster loses: all of a generation that may have served, or of one whose charter is gone."""
     beaten = view.registry is not None and view.registry.alive.counter > 0
-    traces = beaten or memory.cautions.stored or asides(view) or any(r.stored for r in view.reports.values())
+    traces = beaten or memory.cautions.stored or view.asides or any(r.stored for r in view.reports.values())
     if not (may_have_served(view) if view.charter else traces):
         return None
     earlier = f"generation {view.newest}" if view.charter else "the earlier cluster"
@@ -179,25 +177,17 @@ def _without_the_store(view: View) -> str:
 
 def _seen_by_peers(view: View) -> str:
     """The first by name founds for all, and may have begun while the store looked empty."""
-    if view.charter is not None or view.registry is None or view.registry.snapshots:
-        return ""
-    if any(order.accept_data_loss for order in view.orders):
+    if not view.store_is_empty or any(order.accept_data_loss for order in view.orders):
         return ""
     seen = (f"{name} has seen {r.stored} in the store" for name, r in sorted(view.reports.items()) if r.stored)
     return next((f"{said}, which has none now: mount it; {ANEW}" for said in seen), "")
 
 
-def asides(view: View) -> list[DataSet]:
-    """What I and the peers that report have set aside, by holder."""
-    held = {view.o.me: view.disk.aside if view.disk else ()} | {name: r.aside for name, r in view.reports.items()}
-    return [replace(aside, holder=name) for name, each in sorted(held.items()) for aside in each]
-
-
 def _left_over(view: View) -> str:
     """Data that was set aside tells of an earlier life, of which a wrong store or an empty mount point does not."""
-    if view.charter is not None or view.registry is None or view.registry.snapshots or view.may_begin_empty:
+    if not view.store_is_empty or view.may_begin_empty:
         return ""
-    found = (f"eco/old/{aside.place} of {aside.holder} holds data of an earlier cluster" for aside in asides(view))
+    found = (f"eco/old/{aside.place} of {aside.holder} holds data of an earlier cluster" for aside in view.asides)
     return next((f"{said}, and the store has none: mount it, or correct eco.snapshot; {ANEW}" for said in found), "")
 
 

@@ -65,8 +65,7 @@ def _passed(view: View, generation: int) -> list[tuple[int, int]]:
 def _ends(view: View, generation: int) -> list[tuple[int, int]]:
     """Term and index at which the best snapshot of this generation and its logs that were set aside end. In one
     history none goes further than the leader; a recovery would take it for the best."""
-    asides = [*(view.disk.aside if view.disk else ()), *(s for report in view.reports.values() for s in report.aside)]
-    ends = [(s.last_term, s.last_index) for s in asides if s.generation == generation and not s.damage]
+    ends = [(s.last_term, s.last_index) for s in view.asides if s.generation == generation and not s.damage]
     return ends + _passed(view, generation)
 
 

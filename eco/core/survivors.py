@@ -192,9 +192,9 @@ def nothing_left(view: View) -> bool:
     """Nobody holds data of any kind, and the store holds no snapshot: known, not merely unseen."""
     if any(view.evidence(v) not in LOST for voters in view.voter_sets for v in voters):
         return False
-    if any(r.holding.is_something or r.aside for r in view.reports.values()):
+    if view.asides or any(r.holding.is_something for r in view.reports.values()):
         return False
-    if view.disk is None or view.disk.data is not Data.ABSENT or view.disk.aside:
+    if view.disk is None or view.disk.data is not Data.ABSENT:
         return False
     archive = archive_of(view)
     return not archive.snapshots if archive is not None else view.registry is not None and not view.registry.snapshots
@@ -271,7 +271,7 @@ def data_sets(view: View) -> tuple[DataSet, ...]:
             damage = "it is damaged" if report.holding is Holding.DAMAGED or report.shortened else ""
             place = (report.generation, report.incarnation, report.last_term, report.last_index)
             sets.append(DataSet(name, MEMBER, *place, damage=damage))
-        sets += [replace(aside, holder=name) for aside in report.aside]
+        sets += report.aside
     return tuple(s for s in sets if s.generation and s.last_index)
 
 
@@ -279,7 +279,7 @@ def _mine(view: View) -> list[DataSet]:
     if view.disk is None:
         return []
     disk = offered(view.disk, view.o.work, view.next_number)
-    sets = [replace(aside, holder=view.o.me) for aside in disk.aside]
+    sets = [*disk.aside]
     if (disk.data is Data.PRESENT and view.pledged) or view.spoiled:
         place = (view.generation, disk.stamp.incarnation, disk.last_term, disk.last_index)
         damage = "it is damaged" if view.spoiled or disk.last_index < view.disk.last_index else ""

@@ -105,7 +105,7 @@ class View:
         if disk is not None and disk.stamp.join is not None and disk.stamp.join.name not in ("", self.o.me):
             disk = replace(disk, stamp=replace(disk.stamp, join=None))
         if disk is not None and disk.aside:
-            disk = replace(disk, aside=self._ours(disk.aside))
+            disk = replace(disk, aside=self._ours(disk.aside, self.o.me))
         if disk is not None and disk.data is Data.DAMAGED and not (disk.cluster_id or disk.stamp.cluster_id):
             disk = replace(disk, cluster_id=self._cluster_of(disk.peer_urls))
         if disk is None or self.registry is None or not self._moves(disk):
@@ -167,7 +167,7 @@ class View:
     def reports(self) -> dict[str, Report]:
         """The peers that report, by name."""
         told = {name: sight.value for name, sight in self.o.peers.items() if isinstance(sight, Known)}
-        return {name: replace(r, aside=self._ours(r.aside)) if r.aside else r for name, r in told.items()}
+        return {name: replace(r, aside=self._ours(r.aside, name)) if r.aside else r for name, r in told.items()}
 
     @cached_property
     def inspected(self) -> frozenset[str]:
@@ -175,9 +175,16 @@ class View:
         silent one."""
         return frozenset({self.o.me, *(name for name, report in self.reports.items() if report.incarnation)})
 
-    def _ours(self, asides: tuple[DataSet, ...]) -> tuple[DataSet, ...]:
-        """Without what a disk has kept of another cluster: its generations and terms compare with none of ours."""
-        return tuple(s for s in asides if not self._is_another(s.registry_id))
+    @cached_property
+    def asides(self) -> tuple[DataSet, ...]:
+        """What I and the peers that report have set aside, by holder."""
+        held = (each.aside for each in (self.disk, *self.reports.values()) if each is not None)
+        return tuple(sorted((s for asides in held for s in asides), key=lambda s: s.holder))
+
+    def _ours(self, asides: tuple[DataSet, ...], holder: str) -> tuple[DataSet, ...]:
+        """Under the name of who tells of them, and without what a disk has kept of another cluster: its generations and
+        terms compare with none of ours."""
+        return tuple(replace(s, holder=holder) for s in asides if not self._is_another(s.registry_id))
 
     def _is_another(self, registry_id: str) -> bool:
         ours = self.registry.registry_id if self.registry is not None else ""
@@ -275,6 +282,11 @@ class View:
             return None
         founding = [c for c in self.registry.charters if c.verdict is Verdict.FOUNDS]
         return founding[-1] if founding else None
+
+    @property
+    def store_is_empty(self) -> bool:
+        """The store is known to have neither a founding charter nor a snapshot."""
+        return self.registry is not None and self.charter is None and not self.registry.snapshots
 
     @cached_property
     def newest(self) -> int:

@@ -89,7 +89,8 @@ def prospect(o: Observation, policy: Policy, order: Order | None = None) -> Pros
     view = View(o)
     as_it_is = View(_with(o, order))
     ordered = frozen_view(as_it_is.o)
-    source = None if _is_birth(ordered) else survivors.best(ordered)
+    is_birth = view.store_is_empty and not forgotten(view)  # nobody begins from `eco/old/` then
+    source = None if is_birth else survivors.best(ordered)
     breach = survivors.breach(ordered)
     obstacle = forgotten(view) or _obstacle(ordered, source, policy)
     generation = newest_held(view) if forgotten(view) else view.charter.number if view.charter else 0
@@ -108,12 +109,6 @@ def prospect(o: Observation, policy: Policy, order: Order | None = None) -> Pros
         remedies=_remedies(ordered, source) if obstacle or not breach else (),
         orders=ordered.orders,
     )
-
-
-def _is_birth(view: View) -> bool:
-    """Whether the store has nothing, and no node could give it a charter back: nobody begins from `eco/old/` then."""
-    stored = view.charter is not None or view.registry is None or view.registry.snapshots
-    return not (stored or forgotten(view))
 
 
 def _obstacle(view: View, source: DataSet | Snapshot | None, policy: Policy) -> str:
@@ -285,7 +280,7 @@ def _loss(view: View, source: DataSet | Snapshot | None) -> str:
     """What a recovery from there may lose."""
     if isinstance(source, Snapshot):
         return f"every write after its revision {source.revision} would be lost{_known_end(view, source)}"
-    if source is None and (view.charter is not None or seeding.asides(view)) and view.may_begin_empty:
+    if source is None and (view.charter is not None or view.asides) and view.may_begin_empty:
         return "everything that the cluster held would be lost: it would begin empty"
     if source is None or view.charter is None:
         return ""

@@ -9,7 +9,7 @@ from msgspec import Struct
 
 from eco.core import survivors
 from eco.core.quorum import majority
-from eco.core.seeding import asides, listed
+from eco.core.seeding import listed
 from eco.core.sight import Known, Unknown
 from eco.core.view import LOST, Evidence, View
 from eco.errors import Refused
@@ -178,7 +178,7 @@ def _unfounded(view: View) -> str:
     """Why there is no recovery without a charter."""
     holders = sorted(r.name for r in view.reports.values() if r.holding.is_something)
     mend = "mount its store, or mend eco.snapshot and eco.cluster"
-    old = max(asides(view), key=lambda s: (s.generation, s.last_term, s.last_index), default=None)
+    old = max(view.asides, key=lambda s: (s.generation, s.last_term, s.last_index), default=None)
     if not holders and old is not None:
         found = f"eco/old/{old.place} of {old.holder} holds data of an earlier cluster"
         back = "stop eco there, move its member/ back into the data directory and its stamp.json into eco/, start eco"

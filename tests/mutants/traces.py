@@ -121,7 +121,7 @@ TRACES = (
     mutant(
         "5: what was set aside is never looked at again",
         SURVIVORS,
-        "sets = [replace(aside, holder=view.o.me) for aside in disk.aside]",
+        "sets = [*disk.aside]",
         "sets: list[DataSet] = []",
         f"{RECOVERIES}data_that_was_set_aside_counts_trace05",
     ),
