@@ -8,6 +8,7 @@ import pytest
 from msgspec.structs import replace
 
 from eco.core.decision import Memory
+from eco.core.model import DataSet
 from eco.core.policy import Policy
 from eco.core.seeding import obstacle_to_birth
 from eco.core.sight import Known, Unknown
@@ -265,6 +266,14 @@ def test_a_birth_that_is_left_to_a_person_is_refused_without_an_order() -> None:
 
     assert vet(found, View(observation(unborn)), PATIENT, manual).startswith("I4: nobody has asked")
     assert obstacle_to_birth(View(observation(unborn)), PATIENT, manual).startswith("nodes and store are empty")
+
+
+def test_a_birth_beside_old_data_of_which_the_store_knows_nothing_is_refused() -> None:
+    o = observation(unborn)
+    assert isinstance(o.disk, Known)
+    disk = replace(o.disk.value, aside=(DataSet("a", "old", 1, "ia", 2, 50),))
+
+    assert vetted(found, replace(o, disk=Known(disk))).startswith("I4: data that was set aside")
 
 
 def test_a_step_that_is_refused_is_not_taken_but_said() -> None:

@@ -1891,4 +1891,18 @@ FOUND = (
         "if side is None or side.source != MEMBER or side.swapping or side.reach is None:",
         "tests/sim/test_data_that_is_put_right.py::test_a_data_set_that_was_still_being_copied_is_made_ready_again",
     ),
+    mutant(
+        "found: a birth beside old data passes the vetting",
+        "eco/core/vetting.py",
+        "if view.asides and view.charter is None and not accepted:",
+        "if False:",
+        "tests/core/test_vetting.py::test_a_birth_beside_old_data_of_which_the_store_knows_nothing_is_refused",
+    ),
+    mutant(
+        "found: an old log that cannot be read is read at every look",
+        "eco/etcd/asides.py",
+        "read_of=read_of, partly=True)",
+        "partly=True)",
+        "tests/etcd/test_datadir_recovery.py::test_an_old_log_that_the_disk_does_not_give_is_not_read_again_beside_an_etcd_that_runs",
+    ),
 )
