@@ -135,7 +135,7 @@ def _behind(view: View, voters: tuple[Voter, ...], committed: int) -> str:
 
 def _awaited(view: View, committed: int, *, patient: bool) -> str:
     """Who has what I lack, or may have it: whoever is here with it and can lead is awaited for ever, who is silent only
-    with some patience."""
+    with some patience, unless a copy here has it all: a person can have that recovered from."""
     lacks, voters = f"entries up to {committed} were committed, and I lack some", view.known_sets[-1]
     everyone = {v.member_id: v for each in view.known_sets for v in each}.values()
     silent = sorted(v.name for v in everyone if v.member_id not in view.logs and view.evidence(v) not in LOST)
@@ -146,7 +146,7 @@ def _awaited(view: View, committed: int, *, patient: bool) -> str:
         idle = sorted(r.name for r in _paused(view))
         leads = f"leads first; if it lacks a vote, run `eco resume` on {listed(idle)}" if idle else "leads first"
         return f"{lacks}: {name} has them, and {'is paused: run `eco resume` there' if is_paused else leads}"
-    if not silent or not patient:
+    if not silent or not (patient or any(r.guest and r.last_index >= committed for r in _peers(view))):
         return ""
     unheard = [name for name in silent if name not in view.reports]
     way_out = or_lost(unheard[0], among=len(silent)) if unheard else "or go on without: eco recover"
@@ -186,4 +186,4 @@ def _peers(view: View) -> list[Report]:
 
 def _paused(view: View) -> list[Report]:
     """Those of them whose etcd is off, and stays so until a person says otherwise."""
-    return [r for r in _peers(view) if r.paused and r.holding is not Holding.RUNNING]
+    return [r for r in _peers(view) if r.paused and r.holding is not Holding.RUNNING and not r.guest]

@@ -886,6 +886,8 @@ class Report(Struct, frozen=True):
     all such members while it cannot ask the store."""
     forced: bool = False
     """Its data has removed most voters by itself: how far that log goes says nothing of anybody else's."""
+    guest: bool = False
+    """Its data directory holds another node's data, which is never started there."""
     expelled: bool = False
     """Its etcd has ended as a removed member, as a roster has announced that is not confirmed."""
     voters: tuple[Id, ...] = ()

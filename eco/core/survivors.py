@@ -76,14 +76,13 @@ def _displaced(view: View, also: frozenset[Id]) -> str:
 
 def forgetful(view: View, also: frozenset[Id] = frozenset()) -> str:
     """Every voter that can still lead lacks what was committed, as disks were set back, and who has more can not
-    lead: a learner, or a damaged disk."""
+    lead: a learner, a damaged disk, or a copy on another node."""
     short = view.short_of(view.committed)
     for voters in view.voter_sets:
         left = {v.member_id: v.name for v in voters if not _lost(view, v, also)}
         reach = max((view.logs.get(member, 0) for member in left), default=0)
-        more = [
-            r.name for r in view.reports.values() if view.logs.get(r.member_id, 0) > reach or _gave_nothing(view, r)
-        ]
+        longer = {r.name for r in view.kin if r.generation == view.generation and r.last_index > reach}
+        more = [r.name for r in view.reports.values() if r.name in longer or _gave_nothing(view, r)]
         if left and left.keys() <= short and (more or max(view.logs.values()) > reach):
             whose = listed(sorted(more) or [view.o.me])
             return f"{listed(sorted(left.values()))} lack what was committed, and {whose}, which has more, cannot lead"

@@ -339,15 +339,16 @@ class View:
         return [r for r in self.reports.values() if not r.forced]
 
     def is_copy(self, report: Report) -> bool:
-        """Whether the records name another node for the voter whose data a peer has."""
-        return report.member_id in self.recorded and self.recorded[report.member_id].name != report.name
+        """Whether a peer tells of another node's log: by its own word, as the records may be away. That says nothing
+        of the log with which that member would vote."""
+        return report.guest and report.holding is not Holding.RUNNING
 
     @cached_property
     def logs(self) -> dict[Id, int]:
         """How far the logs of my generation reach at least, learners' and damaged ones, too: the last raft index by
         member. Nothing is known of an etcd that was running when its agent began, and has had no leader since."""
-        kin = sorted(self.kin, key=self.is_copy, reverse=True)  # a copy does not speak for a member that speaks itself
-        told = {r.member_id: r.last_index for r in kin if r.generation == self.generation}
+        own = (r for r in self.kin if not self.is_copy(r))
+        told = {r.member_id: r.last_index for r in own if r.generation == self.generation}
         mine = {self.my_id: self.disk.last_index} if self.disk is not None else {}
         return {member: index for member, index in (told | mine).items() if index}
 

@@ -316,6 +316,7 @@ def _report(o: Observation, d: Decision, holding: Holding, *, volume: str, waiti
         lent=view.lent,
         dropped=view.dropped,
         forced=view.forced,
+        guest=view.guest != "",
         expelled=view.expelled,
         off_record=view.off_record,
         voters=view.my_voters,

@@ -7,12 +7,16 @@ from typing import TYPE_CHECKING
 import pytest
 
 from eco.sim.stage import healthy
-from tests.sim.stories import WELL, generations, leader, told
-from tests.sim.test_reverts_and_more import off, on
+from tests.sim.plays import copied
+from tests.sim.stories import AVAILABLE, LONG, WELL, destroy, generations, leader, told
+from tests.sim.test_other_times import put_back
+from tests.sim.test_restored_stores import recover
+from tests.sim.test_reverts_and_more import off, on, restore_two_machines
 from tests.sim.test_set_back import images, power_cycled, set_back
 from tests.sim.test_who_had_come_how_far import serves
 
 if TYPE_CHECKING:
+    from eco.core.policy import Policy
     from eco.sim.disk import Volume
     from eco.sim.stage import Stage
 
@@ -67,3 +71,86 @@ def test_a_copy_does_not_hide_that_its_original_was_set_back() -> None:
         assert generations(stage) == [1]
 
     told("abc", story)
+
+
+def test_an_old_copy_does_not_stand_for_its_silent_original() -> None:
+    """a and b are from images, too, and c, which boots late, has everything."""
+
+    async def story(stage: Stage) -> None:
+        old = copied(stage.machines["c"].volume)
+        await restore_two_machines(stage)
+        await cloned(stage, old)
+
+        on(stage, "ab")
+        await stage.for_seconds(LONG)
+        assert "awaiting c" in stage.scene()
+        on(stage, "c")
+
+        await stage.until(serves, WELL, "it serves")
+        assert generations(stage) == [1]
+
+    told("abc", story)
+
+
+@pytest.mark.parametrize("original", "ab")
+@pytest.mark.parametrize("copy", ["is new", "is paused"])
+def test_a_copy_is_known_without_the_store(original: str, copy: str) -> None:
+    """a and b are from images, and only one of them may start until c does."""
+
+    async def story(stage: Stage) -> None:
+        before = await power_cycled(stage)
+        await stage.for_seconds(120)
+        off(stage)
+        latest = images(stage)
+        set_back(stage, {"a": before["a"], "b": before["b"], "c": latest["c"]})
+        stage.store.down = "503"
+        await cloned(stage, copied((latest if copy == "is new" else before)[original]))
+        stage.machines["d"].set_paused(paused=copy == "is paused")
+        stage.machines["c"].set_paused(paused=True)
+
+        on(stage, "abc")
+        await stage.for_seconds(60)
+        stage.machines["c"].set_paused(paused=False)
+
+        await stage.until(serves, WELL, "it serves")
+
+    told("abc", story)
+
+
+@pytest.mark.parametrize("original", ["was set back", "is gone"])
+def test_a_copy_that_alone_has_everything_is_recovered_from(original: str) -> None:
+    """It cannot lead, and nobody waits for that."""
+
+    async def story(stage: Stage) -> None:
+        before = await power_cycled(stage)
+        await stage.for_seconds(120)
+        off(stage)
+        latest = images(stage)
+        set_back(stage, {**before, "c": latest["c"]})
+        put_back(stage, before, "c")
+        if original == "is gone":
+            destroy(stage, "c")
+        await cloned(stage, latest["c"])
+
+        on(stage)
+
+        await stage.until(serves, WELL, "it serves")
+        assert stage.judge.charters[2].by == "d"
+
+    told("abc", story)
+
+
+@pytest.mark.parametrize("policy", [None, AVAILABLE], ids=["safe", "available"])
+def test_images_await_the_original_of_a_copy_that_has_everything_and_name_the_way_out(policy: Policy | None) -> None:
+    async def story(stage: Stage) -> None:
+        await restore_two_machines(stage)
+        await cloned(stage, images(stage)["c"])
+
+        on(stage, "ab")
+        await stage.for_seconds(2 * LONG)
+        assert "awaiting c, who may have them; or say that it is lost: eco recover --lost c" in stage.scene()
+        await recover(stage, "a", "c")
+
+        await stage.until(serves, WELL, "it serves")
+
+    told("abc", story, policy=policy)
