@@ -180,8 +180,7 @@ def lack(view: View, memory: Memory) -> Lack:
 
 def _peers(view: View) -> list[Report]:
     """Those that tell how far their logs of my generation go."""
-    ours = (view.disk.cluster_id if view.disk is not None else "", view.generation)
-    return [r for r in view.kin if (r.cluster_id, r.generation) == ours and r.last_index]
+    return [r for r in view.kin if r.last_index]
 
 
 def _paused(view: View) -> list[Report]:

@@ -81,7 +81,7 @@ def forgetful(view: View, also: frozenset[Id] = frozenset()) -> str:
     for voters in view.voter_sets:
         left = {v.member_id: v.name for v in voters if not _lost(view, v, also)}
         reach = max((view.logs.get(member, 0) for member in left), default=0)
-        longer = {r.name for r in view.kin if r.generation == view.generation and r.last_index > reach}
+        longer = {r.name for r in view.kin if r.last_index > reach}
         more = [r.name for r in view.reports.values() if r.name in longer or _gave_nothing(view, r)]
         if left and left.keys() <= short and (more or max(view.logs.values()) > reach):
             whose = listed(sorted(more) or [view.o.me])

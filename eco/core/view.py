@@ -335,8 +335,11 @@ class View:
 
     @property
     def kin(self) -> list[Report]:
-        """The peers whose logs compare with others: one that was forced has gone its own way."""
-        return [r for r in self.reports.values() if not r.forced]
+        """The peers whose logs compare with mine: those of my cluster and generation, as other clusters have the same
+        numbers. One that was forced has gone its own way."""
+        cluster_id = (self.disk.cluster_id or self.disk.stamp.cluster_id) if self.disk is not None else ""
+        unforced = [r for r in self.reports.values() if not r.forced]
+        return [r for r in unforced if r.generation == self.generation and r.cluster_id in ("", cluster_id)]
 
     def is_copy(self, report: Report) -> bool:
         """Whether a peer tells of another node's log: by its own word, as the records may be away. That says nothing
@@ -347,8 +350,7 @@ class View:
     def logs(self) -> dict[Id, int]:
         """How far the logs of my generation reach at least, learners' and damaged ones, too: the last raft index by
         member. Nothing is known of an etcd that was running when its agent began, and has had no leader since."""
-        own = (r for r in self.kin if not self.is_copy(r))
-        told = {r.member_id: r.last_index for r in own if r.generation == self.generation}
+        told = {r.member_id: r.last_index for r in self.kin if not self.is_copy(r)}
         mine = {self.my_id: self.disk.last_index} if self.disk is not None else {}
         return {member: index for member, index in (told | mine).items() if index}
 
@@ -360,9 +362,7 @@ class View:
     def committed(self) -> int:
         """The highest raft index of my generation that anything calls committed: the last sign of life, the logs, and
         every etcd that was never off."""
-        mine = (self.disk.cluster_id if self.disk is not None else "", self.generation)
-        ours = [r for r in self.kin if (r.cluster_id, r.generation) == mine]
-        told = [r.last_index if r.member_id in self.grown else r.committed for r in ours]
+        told = [r.last_index if r.member_id in self.grown else r.committed for r in self.kin]
         return max([self.beaten(self.generation), self.disk.committed if self.disk is not None else 0, *told])
 
     def charter_of(self, number: int) -> Charter | None:

@@ -10,8 +10,9 @@ import pytest
 from eco.core.decision import Situation
 from eco.core.model import DataSet, Stamp
 from eco.sim.disk import Aside
-from eco.sim.stage import Provider, Stage
+from eco.sim.stage import Provider, Stage, healthy
 from eco.sim.store import Objects
+from tests.sim.plays import copied
 from tests.sim.stories import (
     INSTANT,
     LONG,
@@ -25,6 +26,8 @@ from tests.sim.stories import (
     sign_of_life,
     wipe,
 )
+from tests.sim.test_other_times import put_back
+from tests.sim.test_reverts_and_more import off, on
 
 if TYPE_CHECKING:
     from eco.sim.disk import Volume
@@ -198,5 +201,28 @@ def test_who_has_its_stamp_or_its_data_leaves_the_founding_to_another(left: str)
         await stage.until(founded(2), WELL, "recovered")
 
         assert stage.judge.charters[2].by == "e"
+
+    played(stage, story, loses=True)
+
+
+def test_its_longer_log_on_a_further_node_does_not_hold_up_a_cluster_that_was_set_back() -> None:
+    """Both are of generation 1."""
+    stage, own = two_clusters()
+
+    async def story() -> None:
+        disk = (await both_serve(stage, own))[0].volume
+        before = {name: copied(stage.machines[name].volume) for name in "abc"}
+        await stage.for_seconds(120)
+        destroy(stage, "st")
+        off(stage)
+        put_back(stage, before, "abc")
+        logs = [image.files.log for image in before.values() if image.files and image.files.log]
+        stage.clusters[stage.judge.charters[1].cluster_id].committed = max(logs, key=lambda entry: entry.rank)
+        stage.add("d", disk).start_agent()
+        await stage.for_seconds(5)
+
+        on(stage)
+
+        await stage.until(healthy("abc"), WELL, "well")
 
     played(stage, story, loses=True)
