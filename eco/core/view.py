@@ -1290,14 +1290,19 @@ class View:
 
     def instance_of(self, member: Member) -> Instance | None:
         """The listed instance behind a member: the one whose agent has vouched for its data, else the one that runs
-        it, else the one at its peer URL (addresses are used again), else the one of its published name."""
+        it, else the one at its peer URL (addresses are used again), else the one of its published name; but none
+        that runs another member."""
         recorded, instances = self.recorded.get(member.id), self.group.instances if self.group else ()
         if recorded is not None and recorded.incarnation:
             return next((i for i in instances if i.name == recorded.name), None)
-        runs = {r.name for r in self.reports.values() if (r.member_id, r.holding) == (member.id, Holding.RUNNING)}
-        running = next((i for i in instances if i.name in runs), None)
-        named = next((i for i in instances if i.name == member.name), None)
-        return running or self.instance_at(member.peer_urls) or named
+        runs = {r.name: r.member_id for r in self.reports.values() if r.holding is Holding.RUNNING and r.member_id}
+        runs |= {self.o.me: self.my_id} if isinstance(self.o.process, Running) and self.my_id else {}
+        running = next((i for i in instances if runs.get(i.name) == member.id), None)
+        return running or self._likeliest(member, [i for i in instances if i.name not in runs])
+
+    def _likeliest(self, member: Member, among: list[Instance]) -> Instance | None:
+        there = self.instance_at(member.peer_urls)
+        return there if there in among else next((i for i in among if i.name == member.name), None)
 
     def medium_of(self, name: str, recorded: Medium = Medium.PERSISTENT) -> Medium:
         """How long this instance's disk lives. A provider that knows it of each has no word for one that it does not
