@@ -199,11 +199,11 @@ FOUND = (
         f"{EXCHANGED}two_voters_that_have_each_others_address_are_listed_there_in_the_end",
     ),
     mutant(
-        "found: a learner is taken for who has its old address",
+        "found: a member is not known by the node that runs it",
         "eco/core/view.py",
         "return running or self",
         "return self",
-        f"{EXCHANGED}a_learner_that_has_swapped_addresses_with_a_voter_gets_its_vote",
+        "tests/sim/test_nameless_voters.py",
     ),
     mutant(
         "found: a listing that takes long is old when it is there",
