@@ -451,7 +451,7 @@ def _nobody(*, lasts: bool) -> str:
 
 def _missed(view: View, memory: Memory, policy: Policy) -> str:
     """Who is awaited, and every way out."""
-    newest = {v.name: v for voters in view.known_sets for v in voters}
+    newest = {v.name: v for voters in view.known_sets for v in voters if v.member_id != view.my_id}
     voters = [v for v in newest.values() if v.name != view.o.me and not view.alive(v)]
     added = (m for m in view.voters if view.recorded and m.id not in view.recorded and view.status_of(m.id) is None)
     awaited = [*(v.name for v in voters), *(f"{view.name_of(m)} (a voter on no record)" for m in added)]

@@ -1,4 +1,4 @@
-"""The store was emptied, and a survivor's log alone tells who the voters are: by id, and by addresses of then."""
+"""The store was emptied or is away, and a log alone tells who the voters are: by id, and by addresses of then."""
 
 from __future__ import annotations
 
@@ -46,3 +46,17 @@ def test_a_node_at_the_address_of_another_voter_is_not_registered_as_both(addres
         await stage.until(serves, WELL, "it serves")
 
     told("abcde", story)
+
+
+def test_a_node_without_store_and_provider_does_not_await_its_own_member() -> None:
+    async def story(stage: Stage) -> None:
+        others = sorted(v.member_id for v in stage.judge.charters[1].founders if v.name != "a")
+        off(stage)
+        stage.store.down, stage.provider.cut = "503", {"a"}
+
+        on(stage, "a")
+        await stage.for_seconds(30)
+
+        assert f"no quorum serves; awaiting {' and '.join(others)}\n" in stage.scene()
+
+    told("abc", story)
