@@ -111,6 +111,8 @@ class Memory(Struct, frozen=True):
     """When the watch for its sign of life would have begun, had it never stood still."""
     heard: Mapping[Id, float] = field(default_factory=dict)
     """The voters of whose data something was known since then, and when last."""
+    copy_heard: float | None = None
+    """When last since then a peer has told of another node's log that holds all that was committed."""
     asked: float | None = None
     """When the registry could last be asked."""
     witnessed: bool = False

@@ -50,7 +50,8 @@ def outvoted(view: View, memory: Memory, policy: Policy) -> str:
     forgot = view.reverted or any(_most_lack(view, voters, committed) for voters in mine)
     if forgot or (mine and committed > view.committed):  # as in any recovery
         patience = inf if policy.recovery_waits else policy.recovery_patience
-    patient = missed(view, memory) < patience
+    copy_missed = inf if memory.copy_heard is None else view.o.now - memory.copy_heard
+    patient = min(missed(view, memory), copy_missed) < patience
     awaited = _awaited(view, committed, patient=patient) or (_off_the_record(view, memory) if patient else "")
     awaited = awaited or forgetful(view)
     return awaited or next((because for voters in mine if (because := _behind(view, voters, committed))), "")
@@ -66,6 +67,15 @@ def ever_committed(view: View, memory: Memory) -> int:
     """The highest raft index that anything has called committed in this outage: who falls silent takes nothing back."""
     generation, index = memory.cautions.committed
     return max(view.committed, index if generation == view.generation else 0)
+
+
+def copy_heard(view: View, memory: Memory) -> float | None:
+    """What to remember as `Memory.copy_heard`. No patience runs beside such a copy: a person can have it recovered
+    from, or switch its machine off to put the disk where it belongs."""
+    if view.quorum_seen:
+        return None
+    whole = any(view.is_copy(r) and r.last_index >= ever_committed(view, memory) for r in _peers(view))
+    return view.o.now if whole else memory.copy_heard
 
 
 def _may_start(view: View, voters: tuple[Voter, ...], committed: int, *, early: bool) -> bool:
@@ -135,7 +145,7 @@ def _behind(view: View, voters: tuple[Voter, ...], committed: int) -> str:
 
 def _awaited(view: View, committed: int, *, patient: bool) -> str:
     """Who has what I lack, or may have it: whoever is here with it and can lead is awaited for ever, who is silent only
-    with some patience, unless a copy here has it all: a person can have that recovered from."""
+    with some patience."""
     lacks, voters = f"entries up to {committed} were committed, and I lack some", view.known_sets[-1]
     everyone = {v.member_id: v for each in view.known_sets for v in each}.values()
     silent = sorted(v.name for v in everyone if v.member_id not in view.logs and view.evidence(v) not in LOST)
@@ -146,7 +156,7 @@ def _awaited(view: View, committed: int, *, patient: bool) -> str:
         idle = sorted(r.name for r in _paused(view))
         leads = f"leads first; if it lacks a vote, run `eco resume` on {listed(idle)}" if idle else "leads first"
         return f"{lacks}: {name} has them, and {'is paused: run `eco resume` there' if is_paused else leads}"
-    if not silent or not (patient or any(r.guest and r.last_index >= committed for r in _peers(view))):
+    if not silent or not patient:
         return ""
     unheard = [name for name in silent if name not in view.reports]
     way_out = or_lost(unheard[0], among=len(silent)) if unheard else "or go on without: eco recover"

@@ -59,6 +59,7 @@ def remember(view: View, memory: Memory, policy: Policy) -> Memory:
         mute_since=_since(memory.mute_since, view.o.now, so=_is_mute(view)),
         watched_since=view.o.now if _has_moved(memory.alive, alive) else _watched_since(view, memory),
         heard=_heard(view, memory),
+        copy_heard=forgetting.copy_heard(view, memory),
         asked=asked,
         witnessed=(memory.witnessed or view.quorum_seen) and not _passed_by(view, asked),
         generations=_generations(view, memory),

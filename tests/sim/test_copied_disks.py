@@ -154,3 +154,22 @@ def test_images_await_the_original_of_a_copy_that_has_everything_and_name_the_wa
         await stage.until(serves, WELL, "it serves")
 
     told("abc", story, policy=policy)
+
+
+def test_images_have_patience_again_when_a_copy_that_has_everything_falls_silent() -> None:
+    """Its machine is switched off so that the disk can go where it belongs."""
+
+    async def story(stage: Stage) -> None:
+        await restore_two_machines(stage)
+        await cloned(stage, images(stage)["c"])
+        on(stage, "ab")
+        await stage.for_seconds(2 * LONG)
+
+        stage.machines["d"].lose_power()
+        await stage.for_seconds(60)
+        on(stage, "c")
+
+        await stage.until(serves, WELL, "it serves")
+        assert generations(stage) == [1]
+
+    told("abc", story, policy=AVAILABLE)
