@@ -11,8 +11,8 @@ from eco.config.access import AGENT
 from eco.errors import Unavailable
 from eco.etcd import install
 from eco.etcd.client import EtcdClient, Login
-from tests.etcd.bench import VERSIONS
 from tests.etcd.servers import founders, serving
+from tests.etcd.workbench import VERSIONS
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator

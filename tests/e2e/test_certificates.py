@@ -58,7 +58,8 @@ def test_members_outlive_the_certificates_that_they_began_with_row46(new_fleet: 
 def complaints(node: Node, since: int) -> Iterator[str]:
     """What its etcd has said of TLS since its log had this length, other than in passing or of a caller who gave up."""
     for line in (node.data / "eco" / "etcd.log").read_bytes()[since:].splitlines():
-        grave = json.loads(line)["level"] != "info" and b"connection reset by peer" not in line
+        level = json.loads(line)["level"] if line.startswith(b"{") else "warn"  # gRPC writes plain lines
+        grave = level != "info" and b"connection reset by peer" not in line
         if grave and re.search(rb"tls|x509|certificate|rejected connection", line):
             yield line.decode()
 

@@ -55,6 +55,8 @@ def authority(fleet: Fleet) -> Secret:
 def test_no_secret_leaves_its_file(new_fleet: Callable[..., Fleet], tmp_path: Path, names: str) -> None:
     extra, secrets = planted(tmp_path)
     fleet = new_fleet(names, extra=extra, kind=Secure).born()
+    logins = [node.data / "eco" / "secrets" / "login" for node in fleet.nodes.values()]
+    eventually(lambda: all(login.exists() for login in logins), 20, "each has its copy of what they log in with")
     secrets += [*drawn(fleet, locked=True), authority(fleet)]
     fleet.leader().ask("snapshot")
     assert all(each["seal"] for each in some(fleet, 1))

@@ -6,7 +6,7 @@ import pytest
 
 from eco.errors import Unavailable
 from eco.etcd import install
-from tests.etcd.bench import VERSIONS, Bench, opened
+from tests.etcd.workbench import VERSIONS, Bench, opened
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator

@@ -10,8 +10,8 @@ from eco.etcd.flags import EtcdSettings
 from tests.etcd.servers import serving, until
 
 if TYPE_CHECKING:
-    from tests.etcd.bench import Bench
     from tests.etcd.servers import Server
+    from tests.etcd.workbench import Bench
 
 PATIENT = ("--heartbeat-interval=5000", "--election-timeout=50000", "--initial-election-tick-advance=false")
 """By itself it would stand after fifty seconds."""

@@ -21,11 +21,11 @@ from eco.etcd.extract import Extracted, How, _told, _Work, extract, fullest
 from eco.etcd.holdings import Holdings
 from eco.etcd.leashed import leashed
 from eco.etcd.marks import _mark
-from tests.etcd import bench
-from tests.etcd.bench import VERSIONS
+from tests.etcd import workbench
 from tests.etcd.servers import Server, serving, until
 from tests.etcd.stored import SECONDS, Pair, fingerprint, leader_first
 from tests.etcd.test_wal import fields
+from tests.etcd.workbench import VERSIONS
 from tests.support import wait_until, wait_until_sync
 
 if TYPE_CHECKING:
@@ -39,7 +39,7 @@ UNWRITTEN = "--backend-batch-interval=1h"
 """What is put into an etcd with this flag is in its log alone when it is killed, however slow the machine is."""
 
 
-class Bench(bench.Bench):
+class Bench(workbench.Bench):
     """Extracts what is left of a cluster, and looks at what that holds."""
 
     async def extract(

@@ -21,7 +21,7 @@ from tests.etcd.test_bolt import hand, passed
 if TYPE_CHECKING:
     from pathlib import Path
 
-    from tests.etcd.bench import Bench
+    from tests.etcd.workbench import Bench
 
 
 def contents(db: Path) -> dict[bytes, list[tuple[bytes, bytes]]]:

@@ -19,7 +19,7 @@ if TYPE_CHECKING:
     from pathlib import Path
 
     from eco.etcd.install import Binaries
-    from tests.etcd.bench import Bench
+    from tests.etcd.workbench import Bench
 
 
 def etcd(minor: int) -> Binaries:

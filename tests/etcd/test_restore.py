@@ -16,7 +16,7 @@ from eco.errors import Corrupt, Unavailable
 from eco.etcd import bolt, ids, install
 from eco.etcd.restore import BUMP
 from tests.e2e.processes import PROC
-from tests.etcd import bench
+from tests.etcd import workbench
 from tests.etcd.servers import Server, founders, output, serving, until
 from tests.etcd.stored import fingerprint
 from tests.small_disks import needs_mount, small_disk
@@ -28,7 +28,7 @@ if TYPE_CHECKING:
 KEYS = tuple(f"key/{number}" for number in range(30))
 
 
-class Bench(bench.Bench):
+class Bench(workbench.Bench):
     """Makes a snapshot of a cluster."""
 
     async def snapshot(self, *flags: str) -> Path:

@@ -21,9 +21,9 @@ import pytest
 from eco.errors import Unavailable
 from eco.etcd import install, wal
 from eco.etcd.client import EtcdClient
-from tests.etcd.bench import VERSIONS
 from tests.etcd.servers import Server, founders, output, serving, until
 from tests.etcd.test_wal import agreed, frames, write
+from tests.etcd.workbench import VERSIONS
 
 if TYPE_CHECKING:
     from eco.etcd.install import Binaries

@@ -1940,4 +1940,11 @@ FOUND = (
         "]",
         "tests/sim/test_nameless_voters.py",
     ),
+    mutant(
+        "found: patience runs beside a copy that has everything",
+        "eco/core/forgetting.py",
+        "min(missed(view, memory), copy_missed)",
+        "missed(view, memory)",
+        "tests/sim/test_copied_disks.py::test_images_have_patience_again_when_a_copy_that_has_everything_falls_silent",
+    ),
 )
