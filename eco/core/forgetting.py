@@ -149,13 +149,17 @@ def _awaited(view: View, committed: int, *, patient: bool) -> str:
     lacks, voters = f"entries up to {committed} were committed, and I lack some", view.known_sets[-1]
     everyone = {v.member_id: v for each in view.known_sets for v in each}.values()
     silent = sorted(v.name for v in everyone if v.member_id not in view.logs and view.evidence(v) not in LOST)
-    holders = sorted((r.paused, r.name) for r in _peers(view) if r.last_index >= committed)
+    whole = [r for r in _peers(view) if r.last_index >= committed]
+    holders = sorted((r.paused, r.name) for r in whole if not view.is_copy(r))
     able = [v for v in voters if v.member_id in view.logs and v.member_id not in view.reverted | {view.my_id}]
     if holders and (not silent or sum(view.evidence(v) not in LOST for v in able) >= majority(len(voters))):
         is_paused, name = holders[0]
         idle = sorted(r.name for r in _paused(view))
         leads = f"leads first; if it lacks a vote, run `eco resume` on {listed(idle)}" if idle else "leads first"
         return f"{lacks}: {name} has them, and {'is paused: run `eco resume` there' if is_paused else leads}"
+    if whole and not silent:
+        way_out = "if that has gone its own way, stop eco there and move the data directory away; else ask eco recover"
+        return f"{lacks}: only {min(r.name for r in whole)} has them, in a copy of another node's disk; {way_out}"
     if not silent or not patient:
         return ""
     unheard = [name for name in silent if name not in view.reports]

@@ -1947,4 +1947,11 @@ FOUND = (
         "missed(view, memory)",
         "tests/sim/test_copied_disks.py::test_images_have_patience_again_when_a_copy_that_has_everything_falls_silent",
     ),
+    mutant(
+        "found: a copy's word alone begins a recovery",
+        "eco/core/survivors.py",
+        " and (set_back or not view.is_copy(r))",
+        "",
+        "tests/sim/test_copied_disks.py::test_a_copy_that_has_gone_further_in_a_drill_is_not_recovered_from_unasked",
+    ),
 )

@@ -8,7 +8,7 @@ import pytest
 
 from eco.sim.stage import healthy
 from tests.sim.plays import copied
-from tests.sim.stories import AVAILABLE, LONG, WELL, destroy, generations, leader, told
+from tests.sim.stories import AVAILABLE, LONG, WELL, destroy, generations, leader, told, wipe
 from tests.sim.test_other_times import put_back
 from tests.sim.test_restored_stores import recover
 from tests.sim.test_reverts_and_more import off, on, restore_two_machines
@@ -173,3 +173,31 @@ def test_images_have_patience_again_when_a_copy_that_has_everything_falls_silent
         assert generations(stage) == [1]
 
     told("abc", story, policy=AVAILABLE)
+
+
+def test_a_copy_that_has_gone_further_in_a_drill_is_not_recovered_from_unasked() -> None:
+    """It looks as one whose originals were all set back; but the store tells of nothing that those lack."""
+
+    async def story(stage: Stage) -> None:
+        before = await power_cycled(stage)
+        stage.store.down = "a closed network"
+        await stage.for_seconds(400)
+        off(stage)
+        drilled = images(stage)
+        set_back(stage, before)
+        stage.store.heal()
+        on(stage)
+        await stage.for_seconds(130)
+        off(stage)
+        await cloned(stage, drilled["c"])
+
+        on(stage, "abc")
+        await stage.for_seconds(LONG)
+        assert generations(stage) == [1]
+        assert "only d has them, in a copy of another node's disk" in stage.scene()
+        wipe(stage.machines["d"])
+
+        await stage.until(serves, WELL, "it serves")
+        assert generations(stage) == [1]
+
+    told("abc", story)
