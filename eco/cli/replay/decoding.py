@@ -177,6 +177,7 @@ _MEMORY: dict[str, Read] = {
     "mute_since": _plain(float | None),
     "watched_since": _plain(float | None),
     "heard": _plain(dict[str, float]),
+    "copy_heard": _plain(float | None),
     "asked": _plain(float | None),
     "witnessed": _plain(bool),
     "generations": _plain(tuple[tuple[int, float], ...]),
