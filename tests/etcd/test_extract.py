@@ -480,8 +480,8 @@ async def test_a_lone_voters_copy_does_not_lead_however_many_election_time_outs_
     async with serving([voter], each.client):
         await each.stored.put(voter, "early")
         spare = await each.saved(voter)
-        await each.stored.call(voter, "Lease.LeaseGrant", "LeaseGrantRequest", ID=7, TTL=2)
         await each.stored.put(voter, *(f"key/{number}" for number in range(500)))
+        await each.stored.call(voter, "Lease.LeaseGrant", "LeaseGrantRequest", ID=7, TTL=2)  # last, or it runs out
         voter.kill()
     shutil.copy(spare, member / "snap" / "db")
 
