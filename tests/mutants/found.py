@@ -1399,7 +1399,7 @@ FOUND = (
         "eco/core/forgetting.py",
         " or any(_most_lack(view, voters, committed) for voters in mine)",
         "",
-        "tests/sim/test_majority_that_lacks.py::test_a_majority_that_lacks_what_was_committed_awaits_it_although_no_record_tells_that_it_was_set_back",
+        "tests/sim/test_majority_that_lacks.py::test_images_await_who_is_off_where_only_a_damaged_log_tells_what_they_lack",
     ),
     mutant(
         "found: forced data leaves a final snapshot",

@@ -553,7 +553,7 @@ TRACES = (
         "eco/core/forgetting.py",
         "    if view.orders:\n",
         "    if False:\n",
-        f"{DRAWN}whose_loss_is_said_may_still_have_most",
+        "tests/sim/test_majority_that_lacks.py::test_images_leave_an_ordered_recovery_to_a_copy_that_has_more_although_not_all",
     ),
     mutant(
         "set back: members that were replaced elect each other",

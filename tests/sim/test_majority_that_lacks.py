@@ -6,8 +6,13 @@ from typing import TYPE_CHECKING
 
 from eco.sim.stage import healthy
 from tests.sim.plays import ON_IT, copied
-from tests.sim.stories import WELL, told
+from tests.sim.stories import LONG, WELL, told
+from tests.sim.test_copied_disks import cloned
+from tests.sim.test_images_of_all_ages import forgotten_since
+from tests.sim.test_other_times import put_back
 from tests.sim.test_restored_stores import recover, restore
+from tests.sim.test_reverts_and_more import off, on
+from tests.sim.test_who_had_come_how_far import serves
 
 if TYPE_CHECKING:
     from eco.sim.stage import Stage
@@ -37,3 +42,61 @@ def test_a_majority_that_lacks_what_was_committed_awaits_it_although_no_record_t
         await stage.until(healthy("abc"), WELL, "well")
 
     told("abc", story, loses=True)
+
+
+def test_images_await_who_is_off_where_only_a_damaged_log_tells_what_they_lack() -> None:
+    async def story(stage: Stage) -> None:
+        await stage.for_seconds(70)
+        store = dict(stage.store.objects)
+        await stage.for_seconds(30)
+        images = {name: copied(stage.machines[name].volume) for name in "bcd"}
+        await stage.for_seconds(100)
+        off(stage)
+        restore(stage, store)
+        put_back(stage, images, "bcd")
+        files = stage.machines["a"].volume.files
+        assert files is not None
+        files.unstartable = True
+        on(stage, "a")
+        await stage.for_seconds(30)
+
+        on(stage, "bcd")
+        await stage.for_seconds(400)
+
+        assert all(cluster.leads() is None for cluster in stage.clusters.values())
+        on(stage, "e")
+        await stage.until(serves, WELL, "it serves")
+
+    told("abcde", story)
+
+
+def test_images_leave_an_ordered_recovery_to_a_copy_that_has_more_although_not_all() -> None:
+    """Who had all has told so, and is lost."""
+
+    async def story(stage: Stage) -> None:
+        await stage.for_seconds(70)
+        store = dict(stage.store.objects)
+        await stage.for_seconds(30)
+        images = {name: copied(stage.machines[name].volume) for name in "ab"}
+        await stage.for_seconds(100)
+        copy = copied(stage.machines["c"].volume)
+        await stage.for_seconds(100)
+        off(stage)
+        restore(stage, store)
+        put_back(stage, images, "ab")
+        stage.machines["c"].volume.paused = True
+        on(stage, "c")
+        await cloned(stage, copy)
+        on(stage, "ab")
+        await stage.for_seconds(30)
+        off(stage, "c")
+        stage.machines["c"].volume.wipe()
+        forgotten_since(stage, copy)
+        await stage.for_seconds(LONG)
+
+        await recover(stage, "a", "c")
+
+        await stage.until(serves, WELL, "it serves")
+        assert stage.judge.charters[2].by == "d"
+
+    told("abc", story)
