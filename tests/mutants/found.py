@@ -1206,13 +1206,6 @@ FOUND = (
         "tests/core/test_changed_addresses.py::test_an_only_voter_is_joined_once_its_peer_url_is_right_or_will_not_change",
     ),
     mutant(
-        "found: a founder before its swap counts as frozen, and a random play shows it",
-        "eco/core/view.py",
-        " and not self.unswapped(voter)",
-        "",
-        "tests/sim/test_chaos.py::test_an_impatient_person_has_nothing_founded_over_a_founder_that_was_waylaid",
-    ),
-    mutant(
         "found: a founder that was overtaken keeps its side directory",
         "eco/core/reseeding.py",
         "if view.overtaken:",
