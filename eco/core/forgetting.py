@@ -199,4 +199,4 @@ def _peers(view: View) -> list[Report]:
 
 def _paused(view: View) -> list[Report]:
     """Those of them whose etcd is off, and stays so until a person says otherwise."""
-    return [r for r in _peers(view) if r.paused and r.holding is not Holding.RUNNING and not r.guest]
+    return [r for r in _peers(view) if r.paused and r.holding is not Holding.RUNNING and not view.is_copy(r)]

@@ -361,12 +361,18 @@ def test_data_sets_that_were_set_aside_are_told_with_their_ends(data: EtcdDirect
     assert data.look(running=True).aside == (aside,)
 
 
-def test_the_end_of_an_old_log_is_read_once_and_for_all_agents(data: EtcdDirectory) -> None:
+def read_once(data: EtcdDirectory) -> DataSet:
+    """A data set that was set aside, and read by an agent that has ended since."""
     data.stamp("test", replace(OLD, pledge=None, side=None))
     write_member(data.path, "a1", "c1")
     data.set_aside("aside", "damaged", replace(THEN, generation=0))
     (aside,) = data.look(running=False).aside
     data.close()
+    return aside
+
+
+def test_the_end_of_an_old_log_is_read_once_and_for_all_agents(data: EtcdDirectory) -> None:
+    aside = read_once(data)
 
     reach = data.place(aside.place) / "reach.json"
     reach.write_bytes(reach.read_bytes().replace(b'"last_index":1', b'"last_index":9'))
@@ -380,11 +386,7 @@ def test_the_end_of_an_old_log_is_read_once_and_for_all_agents(data: EtcdDirecto
 
 
 def test_an_old_log_is_read_again_where_what_it_said_cannot_be(data: EtcdDirectory) -> None:
-    data.stamp("test", replace(OLD, pledge=None, side=None))
-    write_member(data.path, "a1", "c1")
-    data.set_aside("aside", "damaged", replace(THEN, generation=0))
-    (aside,) = data.look(running=False).aside
-    data.close()
+    aside = read_once(data)
 
     reach = data.place(aside.place) / "reach.json"
     reach.unlink()

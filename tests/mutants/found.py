@@ -1873,8 +1873,8 @@ FOUND = (
     mutant(
         "found: a copy lacks for its original",
         "eco/core/forgetting.py",
-        " and not view.is_copy(r)",
-        "",
+        "known.index and not view.is_copy(r)",
+        "known.index",
         "tests/sim/test_copied_disks.py::test_a_voter_that_lagged_and_an_old_copy_are_no_majority_that_was_set_back",
     ),
     mutant(
@@ -1908,8 +1908,8 @@ FOUND = (
     mutant(
         "found: a paused copy is a paused voter",
         "eco/core/forgetting.py",
-        " and not r.guest]",
-        "]",
+        "Holding.RUNNING and not view.is_copy(r)]",
+        "Holding.RUNNING]",
         "tests/sim/test_copied_disks.py::test_a_copy_is_known_without_the_store",
     ),
     mutant(

@@ -28,6 +28,16 @@ async def cloned(stage: Stage, image: Volume) -> None:
     await stage.for_seconds(5)
 
 
+async def two_set_back(stage: Stage) -> tuple[dict[str, Volume], dict[str, Volume]]:
+    """All are off, and a and b are on images of before; those of all three, and what the three had last."""
+    before = await power_cycled(stage)
+    await stage.for_seconds(120)
+    off(stage)
+    latest = images(stage)
+    set_back(stage, {**before, "c": latest["c"]})
+    return before, latest
+
+
 @pytest.mark.parametrize("throw", range(2))
 def test_a_voter_that_lagged_and_an_old_copy_are_no_majority_that_was_set_back(throw: int) -> None:
     async def story(stage: Stage) -> None:
@@ -58,11 +68,7 @@ def test_a_copy_does_not_hide_that_its_original_was_set_back() -> None:
     """Of two that were set back one has to start, and each would leave it to the other."""
 
     async def story(stage: Stage) -> None:
-        before = await power_cycled(stage)
-        await stage.for_seconds(120)
-        off(stage)
-        latest = images(stage)
-        set_back(stage, {"a": before["a"], "b": before["b"], "c": latest["c"]})
+        _, latest = await two_set_back(stage)
         await cloned(stage, latest["b"])
 
         on(stage, "abc")
@@ -98,11 +104,7 @@ def test_a_copy_is_known_without_the_store(original: str, copy: str) -> None:
     """a and b are from images, and only one of them may start until c does."""
 
     async def story(stage: Stage) -> None:
-        before = await power_cycled(stage)
-        await stage.for_seconds(120)
-        off(stage)
-        latest = images(stage)
-        set_back(stage, {"a": before["a"], "b": before["b"], "c": latest["c"]})
+        before, latest = await two_set_back(stage)
         stage.store.down = "503"
         await cloned(stage, copied((latest if copy == "is new" else before)[original]))
         stage.machines["d"].set_paused(paused=copy == "is paused")
@@ -122,11 +124,7 @@ def test_a_copy_that_alone_has_everything_is_recovered_from(original: str) -> No
     """It cannot lead, and nobody waits for that."""
 
     async def story(stage: Stage) -> None:
-        before = await power_cycled(stage)
-        await stage.for_seconds(120)
-        off(stage)
-        latest = images(stage)
-        set_back(stage, {**before, "c": latest["c"]})
+        before, latest = await two_set_back(stage)
         put_back(stage, before, "c")
         if original == "is gone":
             destroy(stage, "c")

@@ -15,6 +15,7 @@ from tests.sim.test_reverts_and_more import off, on
 from tests.sim.test_who_had_come_how_far import serves
 
 if TYPE_CHECKING:
+    from eco.sim.disk import Volume
     from eco.sim.stage import Stage
 
 
@@ -44,12 +45,17 @@ def test_a_majority_that_lacks_what_was_committed_awaits_it_although_no_record_t
     told("abc", story, loses=True)
 
 
+async def store_then_images(stage: Stage, names: str) -> tuple[dict[str, bytes], dict[str, Volume]]:
+    """A copy of the store, and images of these disks that are younger: it cannot tell that they were set back."""
+    await stage.for_seconds(70)
+    store = dict(stage.store.objects)
+    await stage.for_seconds(30)
+    return store, {name: copied(stage.machines[name].volume) for name in names}
+
+
 def test_images_await_who_is_off_where_only_a_damaged_log_tells_what_they_lack() -> None:
     async def story(stage: Stage) -> None:
-        await stage.for_seconds(70)
-        store = dict(stage.store.objects)
-        await stage.for_seconds(30)
-        images = {name: copied(stage.machines[name].volume) for name in "bcd"}
+        store, images = await store_then_images(stage, "bcd")
         await stage.for_seconds(100)
         off(stage)
         restore(stage, store)
@@ -74,10 +80,7 @@ def test_images_leave_an_ordered_recovery_to_a_copy_that_has_more_although_not_a
     """Who had all has told so, and is lost."""
 
     async def story(stage: Stage) -> None:
-        await stage.for_seconds(70)
-        store = dict(stage.store.objects)
-        await stage.for_seconds(30)
-        images = {name: copied(stage.machines[name].volume) for name in "ab"}
+        store, images = await store_then_images(stage, "ab")
         await stage.for_seconds(100)
         copy = copied(stage.machines["c"].volume)
         await stage.for_seconds(100)
