@@ -339,42 +339,56 @@ class Restoring:
             own = await self._sound(job, member, place)
         except (Corrupt, Unavailable) as fault:
             broken = isinstance(fault, Corrupt) or getattr(fault.__cause__, "errno", 0) == errno.EIO
-            if broken and (spared := await self._spared(job, member, place, job.loan)):
+            if broken and (spared := await self._spared(job, member, place, job.loan, 0)):
                 return spared
             raise
         loan = job.loan if own.how is How.RAW else None  # else the log has gone on, up to an entry that etcd dies of
         if own.kept_index >= own.last_index or (job.spares == () and loan is None):
             return own
         # A spare is tried in the same place, for the disk need not have room for two: what came before is gone then.
-        return await self._spared(job, member, place, loan) or await self._sound(job, member, place)
+        return await self._spared(job, member, place, loan, own.kept_index) or await self._sound(job, member, place)
 
-    async def _spared(self, job: Job, member: Path, place: Path, loan: Loan | None) -> extract.Extracted | None:
-        """The whole log, gone on from the best snapshot that it does go on from; None where there is none.
+    async def _spared(
+        self, job: Job, member: Path, place: Path, loan: Loan | None, kept: int
+    ) -> extract.Extracted | None:
+        """The log, gone on from the snapshot that takes it furthest; None where none takes it beyond the entry `kept`.
 
-        Raises `Unavailable` instead while another may come: the `loan`, one that was not to be had, or one in the
-        place of a rotten one.
+        Unless that is its end, raises `Unavailable` instead while another may come: the `loan`, one that was not to be
+        had, or one in the place of a rotten one.
         """
         if job.spares is None:
             raise Unavailable("its log does not go on from its database, and the snapshots are not known yet")
-        missed = ""
+        best, missed = None, None
         for snapshot in job.spares:
             try:
-                spare = await self._fetched(snapshot, place)
-            except (Corrupt, Unavailable, Refused) as fault:
-                missed = str(fault)
+                spare = await self._spare(snapshot, place)
+            except Unavailable as fault:
+                missed = fault
                 continue
             try:
-                return await self._sound(job, member, place, spare)
+                extracted = await self._sound(job, member, place, spare)
             except Corrupt as fault:
                 _logger.warning("%s does not go on from %s: %s", member, snapshot.key, fault)
+            else:
+                if extracted.kept_index >= extracted.last_index:
+                    return extracted
+                if extracted.kept_index > kept:
+                    best, kept = snapshot, extracted.kept_index
             with explained(place):
-                (place / FETCHED).unlink(missing_ok=True)
+                spare.unlink(missing_ok=True)
         if loan is not None:
             self._work = replace(self._work, borrows=loan, asked_at=self._now())
             raise Unavailable(f"its log needs another database: that of {loan.lender} is asked for")
         if missed:
-            raise Unavailable(f"its log needs another database, and not all were tried: {missed}")
-        return None
+            raise missed
+        return await self._sound(job, member, place, await self._spare(best, place)) if best else None
+
+    async def _spare(self, snapshot: Snapshot, place: Path) -> Path:
+        """Fetch it for a log, which is not given up for what befalls a snapshot. Raises `Unavailable`."""
+        try:
+            return await self._fetched(snapshot, place)
+        except (Corrupt, Unavailable, Refused) as fault:
+            raise Unavailable(f"its log needs another database, and not all were tried: {fault}") from fault
 
     async def _sound(self, job: Job, member: Path, place: Path, spare: Path | None = None) -> extract.Extracted:
         """Extract, and look at every page: etcd would end over a lost one after the founding. A database that is taken

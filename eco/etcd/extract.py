@@ -17,7 +17,7 @@ that is too new, too old or cannot be run raise `Unavailable`: entries are not d
 damaged log is cut at the first damage behind the database's last entry.
 
 Where the member's own database is garbage, its log can go on from another one of the same cluster, a snapshot's
-say (`spare`): all is kept then, or nothing is extracted. An empty one, or another's, is garbage, too, once the log has
+say (`spare`), which is never taken raw. An empty one, or another's, is garbage, too, once the log has
 a snapshot mark: the keys that a generation was restored with are in no log.
 """
 
@@ -118,7 +118,7 @@ async def extract(  # noqa: PLR0913 - what to read, where to, with what, and who
     base = await in_thread("reading the database", fullest, member / "snap", spare)
     work = _Work(member, *base, into, binaries, progress, on_effect, applying)
     extracted = await work.best()
-    if spare is not None and extracted.how not in {How.WHOLE, How.APPLIED}:
+    if spare is not None and extracted.how is How.RAW:
         raise Corrupt(f"the log does not go on from {spare.name}: {extracted.because}")
     _logger.log(
         logging.WARNING if extracted.dropped else logging.INFO,

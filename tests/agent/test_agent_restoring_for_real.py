@@ -230,6 +230,37 @@ async def test_what_a_log_gives_in_part_outlasts_a_snapshot_that_gives_no_more(
     assert restored.revision == revision
 
 
+@pytest.mark.parametrize("harm", ["garbage", "empty"])
+async def test_a_log_whose_database_is_lost_is_kept_up_to_an_entry_that_etcd_dies_of(
+    etcd_binaries: Binaries, addresses: Addresses, tmp_path: Path, harm: str
+) -> None:
+    (server,), client, stored = founders(etcd_binaries.etcd, addresses.several(1), tmp_path), EtcdClient(), Stored()
+    archive = Archive(MemoryStore(), "k")
+    async with serving([server], client):
+        await stored.put(server, "early")
+        async with aclosing(client.snapshot(server.urls)) as stream:
+            snapshot = await archive.save(stream, **ABOUT, progress=lambda _: None)
+        await stored.put(server, "acknowledged")
+        revision = (await client.status(server.urls)).revision
+        server.kill()
+    await stored.close()
+    deadly = appended(server.directory / "member", DEADLY, committed=True).last_index
+    (server.directory / "member" / "snap" / "db").write_bytes(b"garbage" * 9999 if harm == "garbage" else b"")
+    data = EtcdDirectory(server.directory, "a")
+    side = Side(2, "33333333", "k-g2-token", Origin.SURVIVOR, MEMBER, bump=False)
+    data.stamp("test", replace(data.look(running=False).stamp, started=True, side=side))
+    worker = Restoring(data, archive, EtcdTools(etcd_binaries, 1000), now, lambda: None)
+
+    await worker.begin(Job(side, server.directory / "member", "a", server.at.peer_url, spares=(snapshot,)))
+    await wait_until(lambda: not worker.work.busy, 120, "it is made ready")
+
+    restored = data.look(running=False).restored
+    data.close()
+    assert restored is not None, worker.work
+    assert (restored.revision, restored.index) == (revision, deadly - 1)
+    assert f"entries {deadly} to {deadly} are dropped" in restored.dropped
+
+
 def over(worker: Restoring, stages: set[str]) -> bool:
     """Whether the work has ended; its stages so far are noted."""
     work: Work = worker.work

@@ -1947,4 +1947,11 @@ FOUND = (
         "",
         "tests/sim/test_copied_disks.py::test_a_copy_that_has_gone_further_in_a_drill_is_not_recovered_from_unasked",
     ),
+    mutant(
+        "found: a log goes on from a spare to its end or not at all",
+        "eco/agent/restoring.py",
+        "if extracted.kept_index > kept:",
+        "if False:",
+        "tests/agent/test_agent_restoring_for_real.py::test_a_log_whose_database_is_lost_is_kept_up_to_an_entry_that_etcd_dies_of",
+    ),
 )
