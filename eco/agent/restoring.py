@@ -370,9 +370,9 @@ class Restoring:
             except Corrupt as fault:
                 _logger.warning("%s does not go on from %s: %s", member, snapshot.key, fault)
             else:
-                if extracted.kept_index >= extracted.last_index:
-                    return extracted
-                if extracted.kept_index > kept:
+                if extracted.kept_index > kept:  # else its end is a damage that a newer database has passed
+                    if extracted.kept_index >= extracted.last_index:
+                        return extracted
                     best, kept = snapshot, extracted.kept_index
             with explained(place):
                 spare.unlink(missing_ok=True)

@@ -120,9 +120,8 @@ def _judged(path: Path, holder: str, raw: bytes) -> Aside:
         read = bolt.read(database)
     except (OSError, Corrupt) as fault:
         _logger.debug("The log of %s counts alone: %s", path, fault)
-        partly = not isinstance(fault, Corrupt | FileNotFoundError)
-    else:
-        log = log if salvage.is_anothers(log, read) else salvage.reaching(path / MEMBER / "wal", log, read)
+        read, partly = bolt.EMPTY, not isinstance(fault, Corrupt | FileNotFoundError)
+    log = log if salvage.is_anothers(log, read) else salvage.reaching(path / MEMBER / "wal", log, read)
     data = DataSet(holder, path.name, 0, "", log.last_term, log.last_index, log.damage)
     if not raw:
         return Aside(data)

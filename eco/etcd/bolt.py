@@ -23,7 +23,10 @@ if TYPE_CHECKING:
 
     from eco.core.model import Id
 
-__all__ = ["Database", "Passing", "check", "is_foreign", "opened", "read"]
+__all__ = ["EMPTY", "Database", "Passing", "check", "is_foreign", "opened", "read"]
+
+EMPTY = Database(revision=1)
+"""What a database says to which nothing was applied."""
 
 
 def read(path: Path) -> Database:

@@ -89,7 +89,7 @@ class Holdings:
             if any(path.is_symlink() for path in paths) or not all(map(_AT_FIRST.fullmatch, files)):
                 return False
             log = wal.read(self._path / "wal") if self.is_there() else wal.Log()
-            read = bolt.read(self._database) if exists(self._database) else bolt.Database(revision=1)
+            read = bolt.read(self._database) if exists(self._database) else bolt.EMPTY
             return not (
                 log.damage or log.last_index or log.snapshot_index or read.consistent_index or read.revision > 1
             )
@@ -142,12 +142,13 @@ class Holdings:
         empty one. What the disk did not give is asked for again at the next look."""
         try:
             there = exists(self._database) and self._database.stat().st_size > 0
-            read = bolt.read(self._database) if there else bolt.Database(revision=1)
+            read = bolt.read(self._database) if there else bolt.EMPTY
             useless = not read.consistent_index or bolt.is_foreign(read, log.member_id)
         except (OSError, Corrupt) as fault:
             _logger.debug("%s is not read: %s", self._database, fault)
             lasting = state if isinstance(fault, Corrupt) else None
-            return Findings(lasting, log, changing=_changing(log, bolt.Database(revision=1)))
+            log = salvage.reaching(self._path / "wal", log, bolt.EMPTY) if lasting else log
+            return Findings(lasting, log, changing=_changing(log, bolt.EMPTY))
         if useless and not log.damage:
             log = replace(log, damage=self._bereft())
         if salvage.is_anothers(log, read):

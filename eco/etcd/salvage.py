@@ -56,8 +56,13 @@ def is_anothers(log: wal.Log, database: Database) -> bool:
 def reaching(directory: Path, log: wal.Log, database: Database) -> wal.Log:
     """The log of `directory`; where it was cut, damaged, and with the last entry that database and salvage give.
 
-    Raises `OSError`.
+    With an empty database it is the last one behind every damage: a snapshot may lead there, which only an extraction
+    shows. Raises `OSError`.
     """
+    if log.damage and not database.consistent_index:
+        entries = (wal.position(record[1]) for record in wal.remains(directory) if record and record[0] == wal.ENTRY)
+        term, index = max(chain([(log.last_term, log.last_index)], entries))
+        return replace(log, last_term=term, last_index=index)
     if not (damage := cut(log, database)):
         return log
     applied = (database.term or log.last_term, database.consistent_index)  # etcd 3.4 does not write the term down

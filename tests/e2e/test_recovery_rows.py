@@ -186,6 +186,28 @@ def test_an_only_survivor_whose_log_is_damaged_in_the_middle_loses_nothing_row12
 
 
 @pytest.mark.long
+def test_an_only_survivor_without_its_database_goes_on_from_a_snapshot_behind_its_damage_row11_row12(
+    new_fleet: Callable[..., Fleet],
+) -> None:
+    fleet = new_fleet(extra=QUICK).born()
+    fleet.expect_panics("panic|fatal|goroutine|crc mismatch")
+    cluster, survivor = newest(fleet)[1], fleet.leader()
+    survivor.etcd.put("to be damaged", "x")
+    fleet.ledger.flowing()
+    survivor.ask("snapshot")
+    fleet.ledger.flowing()
+    since = power_off(fleet.nodes.values())
+    destroy(others(fleet, survivor))
+    spoil_the_database(survivor)
+    for log in wal(survivor):
+        log.write_bytes(log.read_bytes().replace(b"to be damaged", b"to be damagex"))
+
+    fleet.start()
+
+    check_no_loss(fleet, recovered(fleet, since, 2, within=SERVICE + FREEZES), cluster)
+
+
+@pytest.mark.long
 def test_who_has_joined_and_survives_alone_without_its_database_loses_nothing_row11(
     new_fleet: Callable[..., Fleet],
 ) -> None:

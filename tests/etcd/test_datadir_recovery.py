@@ -257,6 +257,29 @@ async def test_a_damaged_logs_data_reaches_as_far_as_its_database(
     assert (frozen.last_term, frozen.last_index) == (sound.last_term, applied)
 
 
+@pytest.mark.parametrize("left", [b"", b"garbage" * 9999], ids=["empty", "garbage"])
+async def test_a_damaged_log_without_its_database_is_offered_to_its_end(
+    left: bytes, etcd_binaries: Binaries, addresses: Addresses, data: EtcdDirectory
+) -> None:
+    """A snapshot of after the damage would be taken in its place, and not gone on from."""
+    server, client, stored = Server(etcd_binaries.etcd, "a", addresses.fresh(), data.path), EtcdClient(), Stored()
+    async with serving([server], client):
+        await stored.put(server, *(f"key/{number}" for number in range(20)))
+        server.kill()
+    await stored.close()
+    sound = wal.read(server.wal)
+    (segment,) = wal.segments(server.wal)
+    segment.write_bytes(segment.read_bytes().replace(b"key/9", b"kex/9", 1))
+    (data.path / "member" / "snap" / "db").write_bytes(left)
+    data.stamp("test", replace(OLD, member_id=sound.member_id, cluster_id=sound.cluster_id, side=None))
+
+    frozen = data.look(running=False)
+    data.set_aside("aside", "damaged", replace(THEN, generation=0))
+
+    for each in (frozen, *data.look(running=False).aside):
+        assert (each.last_term, each.last_index, each.damage != "") == (sound.last_term, sound.last_index, True)
+
+
 async def test_a_damaged_log_that_was_set_aside_is_read_to_where_it_breaks(data: EtcdDirectory) -> None:
     data.stamp("test", replace(OLD, pledge=None, side=None))
     write_member(data.path, "a1", "c1")

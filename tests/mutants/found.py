@@ -1954,4 +1954,18 @@ FOUND = (
         "if False:",
         "tests/agent/test_agent_restoring_for_real.py::test_a_log_whose_database_is_lost_is_kept_up_to_an_entry_that_etcd_dies_of",
     ),
+    mutant(
+        "found: a damaged log without its database counts up to the damage",
+        "eco/etcd/salvage.py",
+        "if log.damage and not database.consistent_index:",
+        "if False:",
+        "tests/etcd/test_datadir_recovery.py::test_a_damaged_log_without_its_database_is_offered_to_its_end",
+    ),
+    mutant(
+        "found: a log that ends at its damage is taken for more than a part",
+        "eco/agent/restoring.py",
+        "loan, own.kept_index)",
+        "loan, 0)",
+        "tests/agent/test_agent_restoring_harms.py::test_what_can_still_be_had_is_kept[60-sound-45-True-sound-(30,)]",
+    ),
 )

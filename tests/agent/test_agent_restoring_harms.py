@@ -1,0 +1,142 @@
+"""Harms to a survivor's database, log and etcd's snapshots, all at once: what can still be had is kept, on real etcd.
+
+A member has put 120 keys. A database that is sound stands for the keys in it, and the log leads on from there up to its
+first damage behind these. The furthest of all such ways is what a recovery owes.
+"""
+
+from __future__ import annotations
+
+import itertools
+import random
+from contextlib import aclosing
+from typing import TYPE_CHECKING, NamedTuple
+
+import pytest
+from msgspec.structs import replace
+
+from eco.agent.restoring import EtcdTools, Job, Restoring
+from eco.clock import now
+from eco.core.model import DATABASE, MEMBER, Origin, Pledge, Side
+from eco.etcd.client import EtcdClient
+from eco.etcd.datadir import EtcdDirectory
+from eco.snapshots import Archive
+from eco.testing import MemoryStore
+from tests.agent.test_agent_restoring_for_real import ABOUT
+from tests.etcd.servers import founders, serving
+from tests.etcd.stored import Stored, garble, rot
+from tests.etcd.test_extract import DEADLY, appended, flipped, spoil
+from tests.support import wait_until
+
+if TYPE_CHECKING:
+    from pathlib import Path
+
+    from eco.etcd.install import Binaries
+    from tests.support import Addresses
+
+KEYS = 120
+
+
+class Harms(NamedTuple):
+    """Numbers count keys: those in the database, that at which the log is damaged, those in each stored snapshot."""
+
+    holds: int
+    database: str
+    damage: int
+    deadly: bool
+    snaps: str
+    spares: tuple[int, ...]
+
+    def owed(self) -> int:
+        """How many keys the log gives."""
+
+        def reach(base: int) -> int:
+            return self.damage if base <= self.damage else KEYS
+
+        own = [reach(self.holds)] if self.database == "sound" else []
+        return max([*own, *map(reach, self.spares)], default=0)
+
+
+FOUND = [
+    Harms(KEYS, "garbage", KEYS, deadly=True, snaps="sound", spares=(30,)),
+    Harms(60, "sound", 45, deadly=True, snaps="sound", spares=(30,)),
+    Harms(60, "garbage", 45, deadly=False, snaps="sound", spares=(90, 30)),
+]
+ALL = itertools.product(
+    (60, KEYS),
+    ("sound", "garbage", "empty", "missing", "page", "record"),
+    (KEYS, 15, 45, 75, 105),
+    (False, True),
+    ("sound", "garbage", "missing"),
+    ((), (30,), (90, 30)),
+)
+DRAWN = [
+    pytest.param(Harms(*each), marks=pytest.mark.long if number < 30 else pytest.mark.slow)
+    for number, each in enumerate(random.Random(4).sample([each for each in ALL if each not in FOUND], 200))
+]
+
+
+def key(number: int) -> str:
+    return f"key/{number:03}"
+
+
+def harm(member: Path, harms: Harms) -> None:
+    database = member / DATABASE
+    match harms.database:
+        case "garbage":
+            database.write_bytes(b"garbage" * 9999)
+        case "empty":
+            database.write_bytes(b"")
+        case "missing":
+            database.unlink()
+        case "page":
+            rot(database, key(10).encode())
+        case "record":
+            garble(database, key(10).encode())
+    if harms.deadly:
+        appended(member, DEADLY, committed=True)
+    if harms.damage < KEYS:
+        spoil(member, flipped, key(harms.damage))
+    for snap in (member / "snap").glob("*.snap"):
+        match harms.snaps:
+            case "garbage":
+                snap.write_bytes(b"garbage")
+            case "missing":
+                snap.unlink()
+
+
+@pytest.mark.parametrize("harms", [*FOUND, *DRAWN], ids=lambda harms: "-".join(map(str, harms)).replace(" ", ""))
+async def test_what_can_still_be_had_is_kept(
+    etcd_binaries: Binaries, addresses: Addresses, tmp_path: Path, harms: Harms
+) -> None:
+    (server,) = founders(etcd_binaries.etcd, addresses.several(1), tmp_path, ("--snapshot-count=25",))
+    client, stored, archive = EtcdClient(), Stored(), Archive(MemoryStore(), "k")
+    member, snapshots, database = server.directory / "member", {}, b""
+    async with serving([server], client):
+        for count in range(30, KEYS + 1, 30):
+            await stored.put(server, *map(key, range(count - 30, count)))
+            if count in harms.spares:
+                async with aclosing(client.snapshot(server.urls)) as stream:
+                    snapshots[count] = await archive.save(stream, **ABOUT, progress=lambda _: None)
+            if count == harms.holds:
+                database = b"".join([chunk async for chunk in client.snapshot(server.urls)])[:-32]
+        server.kill()
+    await stored.close()
+    (member / DATABASE).write_bytes(database)
+    harm(member, harms)
+    data = EtcdDirectory(server.directory, "a")
+    side = Side(2, "33333333", "k-g2-token", Origin.SURVIVOR, MEMBER, bump=False)
+    data.stamp("test", replace(data.look(running=False).stamp, started=True, side=side, pledge=Pledge(2, ())))
+    worker = Restoring(data, archive, EtcdTools(etcd_binaries, 1000), now, lambda: None)
+    if harms.database in {"sound", "page", "record"}:  # a snapshot that has more than the log seems to is no spare
+        seems = data.look(running=False).last_index
+        harms = harms._replace(spares=tuple(n for n in harms.spares if snapshots[n].consistent_index <= seems))
+    spares = tuple(snapshots[count] for count in harms.spares)
+
+    await worker.begin(Job(side, member, "a", server.at.peer_url, spares=spares, wary=True))
+    await wait_until(lambda: not worker.work.busy, 120, "it is made ready, or hopeless")
+
+    restored = data.look(running=False).restored
+    data.close()
+    kept = restored.revision - 1 if restored else 0
+    assert (worker.work.failed, kept) == ("", harms.owed()), (worker.work.hopeless, restored and restored.dropped)
+    assert restored is None or kept == KEYS or restored.dropped
