@@ -76,14 +76,12 @@ def _displaced(view: View, also: frozenset[Id]) -> str:
 
 def forgetful(view: View, also: frozenset[Id] = frozenset()) -> str:
     """Every voter that can still lead lacks what was committed, as disks were set back, and who has more can not
-    lead: a learner, a damaged disk, or a copy on another node. A copy's word alone is not enough, without the store's:
-    it may have gone its own way, in a drill."""
-    short = view.short_of(view.committed)
+    lead: a learner, a damaged disk, or a copy on another node."""
+    short = view.short_of(view.surely_committed)
     for voters in view.voter_sets:
         left = {v.member_id: v.name for v in voters if not _lost(view, v, also)}
         reach = max((view.logs.get(member, 0) for member in left), default=0)
-        set_back = reach < view.beaten(view.generation)
-        longer = {r.name for r in view.kin if r.last_index > reach and (set_back or not view.is_copy(r))}
+        longer = {r.name for r in view.kin if r.last_index > reach}
         more = [r.name for r in view.reports.values() if r.name in longer or _gave_nothing(view, r)]
         if left and left.keys() <= short and (more or max(view.logs.values()) > reach):
             whose = listed(sorted(more) or [view.o.me])

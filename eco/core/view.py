@@ -360,10 +360,18 @@ class View:
 
     @cached_property
     def committed(self) -> int:
-        """The highest raft index of my generation that anything calls committed: the last sign of life, the logs, and
-        every etcd that was never off."""
-        told = [r.last_index if r.member_id in self.grown else r.committed for r in self.kin]
-        return max([self.beaten(self.generation), self.disk.committed if self.disk is not None else 0, *told])
+        """The highest raft index of my generation that anything calls committed, copies too."""
+        logs = (each.committed for each in (self.disk, *self.kin) if each is not None)
+        return max([self.surely_committed, *logs])
+
+    @cached_property
+    def surely_committed(self) -> int:
+        """That by the last sign of life, the members' own logs, and every etcd that was never off. A copy may have gone
+        its own way, in a drill."""
+        own = (r for r in self.kin if not self.is_copy(r))
+        told = [r.last_index if r.member_id in self.grown else r.committed for r in own]
+        mine = self.disk.committed if self.disk is not None and not self.guest else 0
+        return max([self.beaten(self.generation), mine, *told])
 
     def charter_of(self, number: int) -> Charter | None:
         """The charter that decided this number, None while it is undecided or unknown."""

@@ -8,7 +8,7 @@ import pytest
 
 from eco.sim.stage import healthy
 from tests.sim.plays import copied
-from tests.sim.stories import AVAILABLE, LONG, WELL, destroy, generations, leader, told, wipe
+from tests.sim.stories import AVAILABLE, LONG, WELL, destroy, frozen, generations, leader, told, wipe
 from tests.sim.test_other_times import put_back
 from tests.sim.test_restored_stores import recover
 from tests.sim.test_reverts_and_more import off, on, restore_two_machines
@@ -173,26 +173,55 @@ def test_images_have_patience_again_when_a_copy_that_has_everything_falls_silent
     told("abc", story, policy=AVAILABLE)
 
 
+async def drill(stage: Stage) -> Volume:
+    """The disk of c after a drill in a closed network. The cluster has gone on as well, but not as far, and serves."""
+    before = await power_cycled(stage)
+    stage.store.down = "a closed network"
+    await stage.for_seconds(400)
+    off(stage)
+    drilled = images(stage)
+    set_back(stage, before)
+    stage.store.heal()
+    on(stage)
+    await stage.for_seconds(130)
+    return drilled["c"]
+
+
 def test_a_copy_that_has_gone_further_in_a_drill_is_not_recovered_from_unasked() -> None:
     """It looks as one whose originals were all set back; but the store tells of nothing that those lack."""
 
     async def story(stage: Stage) -> None:
-        before = await power_cycled(stage)
-        stage.store.down = "a closed network"
-        await stage.for_seconds(400)
+        drilled = await drill(stage)
         off(stage)
-        drilled = images(stage)
-        set_back(stage, before)
-        stage.store.heal()
-        on(stage)
-        await stage.for_seconds(130)
-        off(stage)
-        await cloned(stage, drilled["c"])
+        await cloned(stage, drilled)
 
         on(stage, "abc")
         await stage.for_seconds(LONG)
         assert generations(stage) == [1]
         assert "only d has them, in a copy of another node's disk" in stage.scene()
+        assert not frozen(stage.machines["d"])(stage)
+        wipe(stage.machines["d"])
+
+        await stage.until(serves, WELL, "it serves")
+        assert generations(stage) == [1]
+
+    told("abc", story)
+
+
+def test_a_damaged_log_that_ends_in_an_entry_of_its_own_does_not_bear_out_the_copy_of_a_drill() -> None:
+    """The power went while the leader alone had that entry: the other two lack nothing."""
+
+    async def story(stage: Stage) -> None:
+        drilled = await drill(stage)
+        files = leader(stage).volume.files
+        off(stage)
+        assert files is not None
+        assert files.log is not None
+        files.log, files.damage = files.log.then(files.log.term), "walpb: crc mismatch"
+        await cloned(stage, drilled)
+
+        on(stage, "abc")
+        await stage.for_seconds(LONG)
         wipe(stage.machines["d"])
 
         await stage.until(serves, WELL, "it serves")
