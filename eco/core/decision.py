@@ -112,7 +112,7 @@ class Memory(Struct, frozen=True):
     heard: Mapping[Id, float] = field(default_factory=dict)
     """The voters of whose data something was known since then, and when last."""
     copy_heard: float | None = None
-    """When last since then a peer has told of another node's log that holds all that was committed."""
+    """When last since then a peer has told of a copy that holds all that was committed, and more than any voter."""
     asked: float | None = None
     """When the registry could last be asked."""
     witnessed: bool = False

@@ -74,8 +74,9 @@ def copy_heard(view: View, memory: Memory) -> float | None:
     from, or switch its machine off to put the disk where it belongs."""
     if view.quorum_seen:
         return None
-    whole = any(view.is_copy(r) and r.last_index >= ever_committed(view, memory) for r in _peers(view))
-    return view.o.now if whole else memory.copy_heard
+    reach = max((view.logs.get(v.member_id, 0) for v in view.known_sets[-1] if view.evidence(v) not in LOST), default=0)
+    more = (r for r in view.kin if view.is_copy(r) and r.last_index > reach)
+    return view.o.now if any(r.last_index >= ever_committed(view, memory) for r in more) else memory.copy_heard
 
 
 def _may_start(view: View, voters: tuple[Voter, ...], committed: int, *, early: bool) -> bool:

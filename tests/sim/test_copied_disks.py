@@ -8,7 +8,7 @@ import pytest
 
 from eco.sim.stage import healthy
 from tests.sim.plays import copied
-from tests.sim.stories import AVAILABLE, LONG, WELL, destroy, frozen, generations, leader, told, wipe
+from tests.sim.stories import AVAILABLE, INSTANT, LONG, WELL, destroy, frozen, generations, leader, told, wipe
 from tests.sim.test_other_times import put_back
 from tests.sim.test_restored_stores import recover
 from tests.sim.test_reverts_and_more import off, on, restore_two_machines
@@ -36,6 +36,11 @@ async def two_set_back(stage: Stage) -> tuple[dict[str, Volume], dict[str, Volum
     latest = images(stage)
     set_back(stage, {**before, "c": latest["c"]})
     return before, latest
+
+
+def in_step(stage: Stage) -> bool:
+    """Whether all logs end alike."""
+    return len({machine.volume.files.log for machine in stage.machines.values() if machine.volume.files}) == 1
 
 
 @pytest.mark.parametrize("throw", range(2))
@@ -166,6 +171,25 @@ def test_images_have_patience_again_when_a_copy_that_has_everything_falls_silent
         stage.machines["d"].lose_power()
         await stage.for_seconds(60)
         on(stage, "c")
+
+        await stage.until(serves, WELL, "it serves")
+        assert generations(stage) == [1]
+
+    told("abc", story, policy=AVAILABLE)
+
+
+def test_patience_runs_beside_a_copy_that_has_no_more_than_a_voter() -> None:
+    """The volume of c has come to another machine, a is from an image, and b has everything."""
+
+    async def story(stage: Stage) -> None:
+        before = await power_cycled(stage)
+        await stage.for_seconds(120)
+        await stage.until(in_step, WELL, "in step", every=INSTANT)
+        off(stage)
+        put_back(stage, before, "a")
+        await cloned(stage, images(stage)["c"])
+
+        on(stage, "ab")
 
         await stage.until(serves, WELL, "it serves")
         assert generations(stage) == [1]
