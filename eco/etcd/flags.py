@@ -247,8 +247,9 @@ def _members(only: str, version: tuple[int, int, int]) -> Iterator[tuple[str, st
 
 
 def _first(first: FirstStart | None) -> Iterator[tuple[str, str]]:
-    if first is None:
-        return
-    yield "initial-cluster", ",".join(f"{name}={url}" for name, url in first.initial_cluster)
-    yield "initial-cluster-token", first.token
-    yield "initial-cluster-state", first.state
+    """The data of a later start may be gone when etcd looks for it, and by its defaults it would serve an empty cluster
+    of one. Told that the cluster exists, and of nobody in it, it ends."""
+    if first is not None:
+        yield "initial-cluster", ",".join(f"{name}={url}" for name, url in first.initial_cluster)
+        yield "initial-cluster-token", first.token
+    yield "initial-cluster-state", "existing" if first is None else first.state

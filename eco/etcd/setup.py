@@ -33,7 +33,7 @@ def setup(binaries: Binaries, settings: EtcdSettings, variables: Mapping[str, st
     Raises `Unavailable` when a file that etcd reads at its start cannot be read, or holds nothing of use.
     """
     flags = dict(word.removeprefix("--").split("=", 1) for word in argv(binaries, settings)[1:])
-    parts = {name: value.encode() for name, value in flags.items()}
+    parts = {name: value.encode() for name, value in flags.items() if not name.startswith("initial-cluster")}
     parts |= {f"${name}": value.encode() for name, value in variables.items()}
     parts |= {f"the content of {path}": _read(path) for path in _read_once(flags)}
     digests = {name: sha256(value).hexdigest()[:16] for name, value in parts.items()}

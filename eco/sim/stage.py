@@ -358,7 +358,9 @@ class Stage:
         return process
 
     def _first(self, machine: Machine, flags: Mapping[str, str]) -> tuple[Files, str]:
-        """The data set with which a member begins, or why it does not."""
+        """The data set with which a member begins, or why it does not. By etcd's defaults it is a cluster of one."""
+        alone = {"initial-cluster": f"{machine.name}={machine.peer_url}", "initial-cluster-token": "etcd-cluster"}
+        flags = {**alone, "initial-cluster-state": "new", **flags}
         pairs = [pair.rsplit("=", 1) for pair in flags["initial-cluster"].split(",")]
         urls = [url for _, url in pairs]
         if flags["initial-cluster-state"] == "existing":

@@ -167,7 +167,8 @@ async def test_a_data_set_is_started_again_on_its_own_membership(site: Site) -> 
 
     assert await act(a, s.Start("start")) == "etcd is started"
 
-    assert not {"initial-cluster", "initial-cluster-token", "initial-cluster-state"} & set(flags(a))
+    assert not {"initial-cluster", "initial-cluster-token"} & set(flags(a))
+    assert flags(a)["initial-cluster-state"] == "existing"
     assert (stamp(a), site.effects) == (before, ["child.start"])
 
 

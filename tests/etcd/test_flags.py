@@ -64,6 +64,7 @@ def test_a_plain_start_says_who_and_where_and_keeps_etcd_strict() -> None:
         "listen-peer-urls": "http://127.0.0.1:2380",
         "initial-advertise-peer-urls": "http://127.0.0.1:2380",
         "listen-metrics-urls": "http://127.0.0.1:2381",
+        "initial-cluster-state": "existing",
         "pre-vote": "true",
         "snapshot-catchup-entries": "25000",
         "strict-reconfig-check": "true",
@@ -77,7 +78,8 @@ def test_only_a_first_start_names_a_cluster() -> None:
 
     assert first["initial-cluster"] == "a=http://127.0.0.1:2380,b=http://127.0.0.2:2380"
     assert (first["initial-cluster-token"], first["initial-cluster-state"]) == ("token", "new")
-    assert not {"initial-cluster", "initial-cluster-token", "initial-cluster-state"} & later.keys()
+    assert not {"initial-cluster", "initial-cluster-token"} & later.keys()
+    assert later["initial-cluster-state"] == "existing"
 
 
 def test_further_flags_reach_etcd_and_may_change_a_default() -> None:

@@ -208,6 +208,17 @@ async def test_starts_that_fail_before_serving_are_spaced_more_and_more(node: No
     assert "status 3" in stopped(child).words
 
 
+async def test_a_later_start_that_finds_no_data_begins_no_cluster(node: Node, each_etcd: Binaries) -> None:
+    """It was deleted, or its volume taken away, after the agent had looked."""
+    child = node.child()
+
+    await child.start(argv(each_etcd, node.settings()), ENVIRONMENT)
+    node.pids.add(running(child).pid)
+
+    assert (await ended(child)).exit is Exit.CUT_OFF
+    assert not (node.data / "member" / "wal").exists()
+
+
 async def test_starts_behind_a_partition_are_not_held_against_one_that_fails_otherwise(node: Node) -> None:
     """Else a joiner that was long cut off would give up at its first mishap."""
     child = node.child()

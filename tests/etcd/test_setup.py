@@ -24,6 +24,10 @@ def test_the_order_of_flags_says_nothing() -> None:
     )
 
 
+def test_how_a_data_set_begins_is_no_reason_for_a_restart() -> None:
+    assert not [name for name in setup(of("3.6.14"), SETTINGS, {}).parts if name.startswith("initial-cluster")]
+
+
 def test_what_differs_has_a_name_and_no_value_is_kept() -> None:
     before = setup(of("3.6.14"), SETTINGS, {"GOGC": "secret"})
     after = setup(of("3.6.15"), replace(SETTINGS, heartbeat_ms=50), {"GOGC": "other"})

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 import pytest
 
 from eco.agent.cautions import NONE
-from eco.core.model import Group, Medium, Order, Origin
+from eco.core.model import Exit, Group, Medium, Order, Origin
 from eco.sim.disk import Volume
 from eco.sim.stage import Provider, Stage, healthy
 from eco.sim.store import Objects
@@ -86,6 +86,33 @@ def test_no_empty_cluster_is_born_where_the_data_is_deleted_and_the_store_is_not
         await stage.until(founded(2), WELL, "restored")
 
     told("abc", story, snapshots_every=60, loses=True)
+
+
+def delete_at_the_next_start(machine: Machine) -> None:
+    """`pkill -9 etcd; rm -r member`: its agent, which starts it again at once, has looked between the two."""
+
+    def delete(label: str) -> None:
+        if label == "child.start":
+            with machine.stage.judge.striking():
+                machine.volume.files, machine.ambush = None, None
+
+    assert machine.process is not None
+    machine.ambush = delete
+    machine.stage.end_process(machine.process, Exit.CRASHED, "killed")
+
+
+@pytest.mark.parametrize(("names", "generation"), [("a", 2), ("abc", 1)])
+def test_data_that_is_deleted_while_etcd_starts_is_no_empty_cluster(names: str, generation: int) -> None:
+    async def story(stage: Stage) -> None:
+        await stage.for_seconds(100)
+
+        delete_at_the_next_start(stage.machines["a"])
+        await stage.for_seconds(30)
+
+        await stage.until(healthy(names), WELL, "well")
+        assert len(stage.clusters) == generations(stage)[-1] == generation
+
+    told(names, story, snapshots_every=60, loses=generation > 1)
 
 
 def test_no_empty_cluster_is_born_of_replacements_that_were_given_another_store() -> None:
