@@ -298,10 +298,10 @@ def _renewed(view: View, policy: Policy) -> Step | None:
     process = view.o.process
     if isinstance(process, Running) or view.disk.stamp.join is not None:
         return None
-    if process.failures:
-        return _unborn(view, process, policy)
     if view.bare and view.disk.stamp.etcd and not (view.quorum_seen or (view.registry and view.registry.snapshots)):
         return Hold(f"my data is gone, and {apart.BARE}; or, for an empty cluster, delete eco/ in my data directory")
+    if process.failures:
+        return _unborn(view, process, policy)
     return SetAside("lost", "my data set was started and is not there any more: begin an empty one")
 
 

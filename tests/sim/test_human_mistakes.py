@@ -115,6 +115,26 @@ def test_data_that_is_deleted_while_etcd_starts_is_no_empty_cluster(names: str, 
     told(names, story, snapshots_every=60, loses=generation > 1)
 
 
+def test_no_empty_cluster_is_born_without_the_store_where_the_data_is_deleted_after_a_failed_start() -> None:
+    async def story(stage: Stage) -> None:
+        await stage.for_seconds(100)
+        private, (a,) = empty_store(stage), stage.machines.values()
+        assert a.volume.files is not None
+        a.volume.files.unstartable = True
+        reboot_with(a, private)
+        await stage.for_seconds(60)
+
+        a.volume.files = None
+        await stage.for_seconds(300)
+
+        assert not [key for key in private.objects if "/charters/" in key]
+        assert "delete eco/" in says(a)
+        reboot_with(a, stage.store)
+        await stage.until(founded(2), WELL, "restored")
+
+    told("a", story, snapshots_every=60, loses=True)
+
+
 def test_no_empty_cluster_is_born_of_replacements_that_were_given_another_store() -> None:
     async def story(stage: Stage) -> None:
         other = empty_store(stage)
