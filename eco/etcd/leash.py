@@ -12,6 +12,7 @@ processor, and is halted while each portion goes to the disk: their syncs would 
 
 from __future__ import annotations
 
+import fcntl
 import os
 import signal
 import sys
@@ -35,6 +36,7 @@ def main(argv: list[str]) -> int:
     except OSError as fault:
         sys.stderr.write(f"{argv[0]} cannot be run: {fault.strerror}\n")
         return NOT_RUN
+    _tie(program)
     threading.Thread(target=_hold, args=(program,), daemon=True).start()
     if bulk:
         threading.Thread(target=_pace, args=(program, bulk), daemon=True).start()
@@ -43,9 +45,19 @@ def main(argv: list[str]) -> int:
     return code if code >= 0 else 128 - code
 
 
+def _tie(program: int) -> None:
+    """Have Linux do the same as `_hold`, should we be killed ourselves: the program has our stdin, too (fcntl(2))."""
+    if sys.platform == "linux":
+        with suppress(OSError):  # it has ended, or a sandbox does not play along
+            fcntl.fcntl(0, fcntl.F_SETOWN, program)
+            fcntl.fcntl(0, fcntl.F_SETSIG, signal.SIGKILL)
+            fcntl.fcntl(0, fcntl.F_SETFL, os.O_ASYNC)
+
+
 def _hold(program: int) -> None:
     os.read(0, 1)
-    os.kill(program, signal.SIGKILL)
+    with suppress(ProcessLookupError):
+        os.kill(program, signal.SIGKILL)
 
 
 def _pace(program: int, pattern: str) -> None:

@@ -2,13 +2,16 @@
 
 from __future__ import annotations
 
+import sys
 from typing import TYPE_CHECKING
 
 import pytest
 
 from eco.core.model import Exit
 from eco.errors import Unavailable
-from eco.etcd.leashed import end
+from eco.etcd import pids
+from eco.etcd.leashed import end, leashed
+from tests.support import wait_until
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -43,3 +46,18 @@ def test_a_panic_over_the_data_is(tmp_path: Path, words: str) -> None:
     log.write_text(f"{words}\n\ngoroutine 1 [running]:\n")
     exit_, _ = end(GO_DIED, log)
     assert exit_ in {Exit.DAMAGED, Exit.CRASHED}
+
+
+@pytest.mark.skipif(sys.platform != "linux", reason="no other kernel does it")
+@pytest.mark.parametrize("does", ["exec sleep 60", "kill -STOP $$"])
+async def test_a_tool_does_not_outlive_a_leash_that_is_killed(tmp_path: Path, does: str) -> None:
+    """One that rewrites would put its database in the place of that which the next etcd has opened."""
+    log = tmp_path / "log"
+    held = "while [ $(ls /proc/$PPID/task | wc -l) = 1 ]; do :; done"
+
+    async with leashed(("/bin/sh", "-c", f"{held}; echo $$; {does}"), place=tmp_path, log=log) as leash:
+        tool = int(await wait_until(log.read_text, 20, "it runs"))
+        started = pids.start_time(tool) or ""
+        leash.kill()
+
+    await wait_until(lambda: not pids.lives(tool, started), 10, "it is gone")
