@@ -402,7 +402,10 @@ class DataDirectory(Protocol):
         """Make `member/` durably, before etcd does: it tells a log that was never made from one that was deleted."""
 
     def note_removal(self, label: str) -> None:
-        """Before a start: say in the log that a removal is committed, where only the database knows. Repeatable."""
+        """Before a start: say in the log that a removal is committed, where only the database knows. Repeatable.
+
+        Raises `Unavailable` where this is not the directory that was looked at.
+        """
 
     def set_aside(self, label: str, why: str, then: Stamp) -> None:
         """Rename `member/`, if there is one, into `eco/old/`, then write `then`. Repeatable."""

@@ -191,6 +191,7 @@ class EtcdDirectory:
 
     def note_removal(self, label: str) -> None:
         """As `DataDirectory.note_removal`. What cannot be made sense of is etcd's to judge."""
+        self._check_same()
         _, found = self._holdings.look(running=False, whole=False)
         with explained(self._member), suppress(Corrupt):
             if index := removals.unnoted(self._member, found):

@@ -12,6 +12,7 @@ from eco.core import steps as s
 from eco.core.model import Data, Exit, Origin, Roster, Voter
 from eco.core.sight import Known
 from eco.errors import Bug, Refused, Unavailable
+from tests.agent.log import write_log
 
 if TYPE_CHECKING:
     from eco.core.model import Charter, Disk, Observation, RegistryView, Stamp
@@ -170,6 +171,21 @@ async def test_a_data_set_is_started_again_on_its_own_membership(site: Site) -> 
     assert not {"initial-cluster", "initial-cluster-token"} & set(flags(a))
     assert flags(a)["initial-cluster-state"] == "existing"
     assert (stamp(a), site.effects) == (before, ["child.start"])
+
+
+async def test_etcd_is_not_started_on_a_volume_that_was_mounted_since_the_look(site: Site) -> None:
+    """Its data may be pledged, or of a generation that is over."""
+    await site.alive("a")
+    (a,) = site.nodes.values()
+    a.child.end(Exit.CRASHED)
+    o = await a.look()
+    a.directory.rename(a.directory.with_name("covered"))
+    write_log(a.directory / "member" / "wal", "a", "c")
+
+    with pytest.raises(Unavailable, match="not the directory that was looked at"):
+        await a.loop.actor.act(s.Start("start"), o)
+
+    assert not a.child.runs
 
 
 async def test_a_plain_etcds_data_is_stamped_with_what_its_log_says(site: Site) -> None:
