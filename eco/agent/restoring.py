@@ -240,7 +240,7 @@ class Restoring:
         await self.end()
         member = self._data.place(MEMBER) / "member"
         extracted = await self._tools.extract(member, self._data.scratch(), self._tell)
-        return None if extracted.db.is_relative_to(member) else extracted.db
+        return None if extracted.db == member / DATABASE else extracted.db
 
     async def _run(self, job: Job, lenders: set[str]) -> None:
         tried = lenders if job.side.source == MEMBER else set()

@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import dataclasses
 import hashlib
+import shutil
 import subprocess
 import sys
 from contextlib import aclosing, suppress
@@ -319,6 +320,28 @@ async def test_a_database_that_a_leader_has_sent_is_lent_in_place_of_an_older_on
     lent = await EtcdTools(etcd_binaries, 1000).own_database(member, whose)
 
     assert lent == sent
+
+
+async def test_the_final_snapshot_is_of_a_database_that_a_leader_has_sent(
+    etcd_binaries: Binaries, addresses: Addresses, tmp_path: Path
+) -> None:
+    (server,), client, stored = founders(etcd_binaries.etcd, addresses.several(1), tmp_path), EtcdClient(), Stored()
+    behind = tmp_path / "behind"
+    async with serving([server], client):
+        await stored.put(server, "early")
+    shutil.copytree(server.directory, behind)
+    async with serving([server], client):
+        await stored.put(server, "late")
+        raw = b"".join([chunk async for chunk in client.snapshot(server.urls)])[:-32]
+        index = (await client.status(server.urls)).applied_index
+    await stored.close()
+    sent = behind / "member" / "snap" / f"{index:016x}.snap.db"
+    sent.write_bytes(raw)
+    tools = EtcdTools(etcd_binaries, 1000)
+
+    whole = await Restoring(EtcdDirectory(behind), Archive(MemoryStore(), "k"), tools, now, lambda: None).whole()
+
+    assert whole == sent
 
 
 async def test_a_log_goes_on_from_the_database_of_a_member_that_was_removed(
