@@ -28,6 +28,7 @@ from tests.etcd.test_extract import DEADLY, appended, flipped, spoil
 from tests.support import wait_until
 
 if TYPE_CHECKING:
+    from collections.abc import Callable
     from pathlib import Path
 
     from eco.etcd.install import Binaries
@@ -56,6 +57,14 @@ class Harms(NamedTuple):
         return max([*own, *map(reach, self.spares)], default=0)
 
 
+SPOIL: dict[str, Callable[[Path], object]] = {
+    "sound": lambda _: None,
+    "garbage": lambda file: file.write_bytes(b"garbage" * 9999),
+    "empty": lambda file: file.write_bytes(b""),
+    "missing": lambda file: file.unlink(),
+    "page": lambda file: rot(file, b"key/010"),
+    "record": lambda file: garble(file, b"key/010"),
+}
 FOUND = [
     Harms(KEYS, "garbage", KEYS, deadly=True, snaps="sound", spares=(30,)),
     Harms(60, "sound", 45, deadly=True, snaps="sound", spares=(30,)),
@@ -63,7 +72,7 @@ FOUND = [
 ]
 ALL = itertools.product(
     (60, KEYS),
-    ("sound", "garbage", "empty", "missing", "page", "record"),
+    SPOIL,
     (KEYS, 15, 45, 75, 105),
     (False, True),
     ("sound", "garbage", "missing"),
@@ -71,7 +80,7 @@ ALL = itertools.product(
 )
 DRAWN = [
     pytest.param(Harms(*each), marks=pytest.mark.long if number < 30 else pytest.mark.slow)
-    for number, each in enumerate(random.Random(4).sample([each for each in ALL if each not in FOUND], 200))
+    for number, each in enumerate(random.Random(4).sample([each for each in ALL if each not in FOUND], 200))  # noqa: S311 - a sample
 ]
 
 
@@ -80,28 +89,13 @@ def key(number: int) -> str:
 
 
 def harm(member: Path, harms: Harms) -> None:
-    database = member / DATABASE
-    match harms.database:
-        case "garbage":
-            database.write_bytes(b"garbage" * 9999)
-        case "empty":
-            database.write_bytes(b"")
-        case "missing":
-            database.unlink()
-        case "page":
-            rot(database, key(10).encode())
-        case "record":
-            garble(database, key(10).encode())
+    SPOIL[harms.database](member / DATABASE)
     if harms.deadly:
         appended(member, DEADLY, committed=True)
     if harms.damage < KEYS:
         spoil(member, flipped, key(harms.damage))
     for snap in (member / "snap").glob("*.snap"):
-        match harms.snaps:
-            case "garbage":
-                snap.write_bytes(b"garbage")
-            case "missing":
-                snap.unlink()
+        SPOIL[harms.snaps](snap)
 
 
 @pytest.mark.parametrize("harms", [*FOUND, *DRAWN], ids=lambda harms: "-".join(map(str, harms)).replace(" ", ""))
