@@ -276,8 +276,10 @@ async def test_a_damaged_log_without_its_database_is_offered_to_its_end(
     frozen = data.look(running=False)
     data.set_aside("aside", "damaged", replace(THEN, generation=0))
 
-    for each in (frozen, *data.look(running=False).aside):
-        assert (each.last_term, each.last_index, each.damage != "") == (sound.last_term, sound.last_index, True)
+    (aside,) = data.look(running=False).aside
+    end = (sound.last_term, sound.last_index)
+    assert (frozen.last_term, frozen.last_index) == (aside.last_term, aside.last_index) == end
+    assert "" not in {frozen.damage, aside.damage}
 
 
 async def test_a_damaged_log_that_was_set_aside_is_read_to_where_it_breaks(data: EtcdDirectory) -> None:
