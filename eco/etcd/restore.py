@@ -43,6 +43,9 @@ SLOWEST = 4 << 20
 """Bytes a second below which the disk counts as stuck."""
 
 _UNKNOWN_BUMP = "unknown flag: --bump-revision"
+_BEHIND_SNAPSHOT = f"{0:016x}-{1:016x}.wal"
+"""The name of a log that does not reach back to a cluster's beginning (`searchIndex` in server/storage/wal/util.go).
+The tool's name says that it does: without `snap/`, etcd before 3.7 would serve what the log alone holds."""
 
 _logger = logging.getLogger(__name__)
 
@@ -203,7 +206,7 @@ def _flush(db: Path) -> None:
 
 
 def _grafted(db: Path, member: Path, member_id: Id) -> Database:
-    """Put the database in the place of its excerpt, and see that this is the cluster that was asked for."""
+    """See that this is the cluster that was asked for, name its log, and put the database in its excerpt's place."""
     with explained(member):
         log = wal.read(member / "wal")
         if log.damage:
@@ -212,6 +215,8 @@ def _grafted(db: Path, member: Path, member_id: Id) -> Database:
             raise Corrupt(
                 f"what was restored is member {log.member_id} of cluster {log.cluster_id}, which nobody asked for"
             )
+        (segment,) = wal.segments(member / "wal")
+        segment.rename(segment.with_name(_BEHIND_SNAPSHOT))
         grafting.graft(member / DATABASE, db)
         db.replace(member / DATABASE)
         return bolt.read(member / DATABASE)

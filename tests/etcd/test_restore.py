@@ -12,8 +12,10 @@ import grpc.aio
 import pytest
 from msgspec.structs import replace
 
+from eco.core.model import Exit
 from eco.errors import Corrupt, Unavailable
-from eco.etcd import bolt, ids, install
+from eco.etcd import bolt, exits, ids, install
+from eco.etcd.extract import extract
 from eco.etcd.restore import BUMP
 from tests.e2e.processes import PROC
 from tests.etcd import workbench
@@ -70,6 +72,40 @@ async def test_etcd_starts_on_it_as_the_member_that_was_foretold(each: Bench) ->
     assert (restored.bumped, restored.alarms) == (False, ())
     assert lease.grantedTTL == 1000
     assert sorted(path.name for path in server.directory.iterdir()) == ["member"]
+
+
+async def test_etcd_does_not_start_on_its_log_alone(each: Bench) -> None:
+    """An `rm -r member` has taken `snap/` when etcd opens its files, after the agent has looked."""
+    server = each.fresh()
+    await each.restore(await each.snapshot(), server)
+    async with serving([server], each.client):
+        await each.stored.put(server, "late")
+
+    shutil.rmtree(server.directory / "member" / "snap")
+    server.start()
+
+    try:
+        status = server.ended(15)
+    finally:
+        server.kill()
+    assert exits.judge(status, (each.home / f"{server.name}.log").read_bytes())[0] is Exit.DAMAGED
+
+
+async def test_its_log_is_applied_where_only_the_files_of_etcds_snapshots_are_lost(each: Bench) -> None:
+    server = each.fresh()
+    await each.restore(await each.snapshot(), server)
+    member = server.directory / "member"
+    before = (member / "snap" / "db").read_bytes()
+    async with serving([server], each.client):
+        await each.stored.put(server, "late")
+
+    shutil.rmtree(member / "snap")
+    (member / "snap").mkdir()
+    (member / "snap" / "db").write_bytes(before)
+    extracted = await extract(member, each.home / "extracted", binaries=each.binaries, progress=lambda *_: None)
+
+    assert extracted.dropped is None
+    assert bolt.read(extracted.db).revision == bolt.read(member / "snap" / "db").revision + 1
 
 
 async def test_what_may_be_lossy_has_a_higher_revision_and_forgets_what_came_before(each: Bench) -> None:
