@@ -411,7 +411,8 @@ class DataDirectory(Protocol):
         """Rename `member/`, if there is one, into `eco/old/`, then write `then`. Repeatable."""
 
     def is_there(self) -> bool:
-        """Whether etcd's log is in its place; cheap enough to be asked every second. Raises `Unavailable`."""
+        """Whether the log and the database of the etcd that runs are in their places, and no others; cheap enough to be
+        asked every second. Raises `Unavailable`."""
 
     def moor(self) -> None:
         """Make etcd's directories again under an etcd that serves: it ends itself when it cannot list them."""

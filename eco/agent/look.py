@@ -8,6 +8,7 @@ outlive its silence.
 from __future__ import annotations
 
 import asyncio
+from contextlib import suppress
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, ParamSpec, TypeVar
 
@@ -32,7 +33,7 @@ from eco.core.model import (
     Setup,
 )
 from eco.core.sight import Known, Sight, Unknown
-from eco.core.view import authority
+from eco.core.view import authority, view_of
 from eco.errors import Corrupt, Refused, Unavailable
 
 if TYPE_CHECKING:
@@ -123,6 +124,7 @@ class Looker:
         disk = await asyncio.to_thread(self.look_at_disk) if beside else self.look_at_disk()
         if isinstance(disk, Known) and not running:
             await self._recognise(disk.value)
+        loose = running and self._is_loose()
         # The provider's watch may change these while we wait: one look speaks of one list.
         group, known, instance = self.group, self.known, self.instance
         others = tuple(i for i in known if i.name != self.world.me)
@@ -170,7 +172,14 @@ class Looker:
             intent=intent,
             upkeep=self.world.care.facts,
         )
-        return self._with_settings(o)
+        # Before etcd has answered it may not have opened its database, and for a moment it lets go of one it replaces.
+        return self._with_settings(_bared(o) if loose and isinstance(mine, Known) and self._is_loose() else o)
+
+    def _is_loose(self) -> bool:
+        """Whether my etcd works on files that are not in my data directory, as far as the disk tells."""
+        with suppress(Unavailable):
+            return not self.world.data.is_there()
+        return False
 
     async def _recognise(self, disk: Disk) -> None:
         """What etcd died of, and what gave nothing, is not true of data that a person has put in its place."""
@@ -374,6 +383,13 @@ async def restorable(archive: Archive) -> ArchiveView:
     if view.hidden:
         raise Refused(f"one may be newer than all that can be read: {view.hidden}")
     return view
+
+
+def _bared(o: Observation) -> Observation:
+    """What lies in the place of etcd's files is not its data: as good as deleted, unless a stamp tells whose."""
+    if not isinstance(o.disk, Known) or not isinstance(o.process, Running) or view_of(o).covered:
+        return o
+    return replace(o, disk=Known(replace(o.disk.value, data=Data.ABSENT)))
 
 
 def _is_at(instance: Instance, member: Member) -> bool:

@@ -36,11 +36,11 @@ from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
 
-from eco.core.model import MEMBER, Data, Disk, Restored, Stamp
+from eco.core.model import DATABASE, MEMBER, Data, Disk, Restored, Stamp
 from eco.errors import Bug, Corrupt, Unavailable
 from eco.etcd import asides, removals, wal
 from eco.etcd.durable import Durable, exists, explained, is_dir
-from eco.etcd.holdings import Holdings
+from eco.etcd.holdings import Holdings, is_locked
 from eco.etcd.ids import founder_id
 from eco.etcd.volume import identity
 from eco.formats import dump, parse
@@ -210,8 +210,9 @@ class EtcdDirectory:
         self._clear(f"{label}.clear", then)
 
     def is_there(self) -> bool:
-        """As `DataDirectory.is_there`."""
-        return self._holdings.is_there()
+        """As `DataDirectory.is_there`. etcd locks its database; my own lock tells whether locks show on this disk."""
+        held = is_locked(self._member / DATABASE) or not is_locked(self._eco / "agent.lock")
+        return held and self._holdings.is_there()
 
     def moor(self) -> None:
         """Make etcd's directories again: it lists them every half a minute, and ends when one is missing."""

@@ -548,6 +548,35 @@ async def test_the_log_of_an_etcd_that_ends_during_the_look_is_read_after_its_en
     assert (before.value.last_index, o.disk.value.last_index) == (0, 1)
 
 
+@pytest.mark.parametrize("replaced", [False, True])
+async def test_an_etcd_whose_database_is_not_the_one_in_its_place_is_adrift(site: Site, *, replaced: bool) -> None:
+    """Else it would be restarted on what lies there, or that would be stored as the final snapshot."""
+    await site.alive("a")
+    (a,) = site.nodes.values()
+    file = a.directory / "member" / "snap" / "db"
+    assert not View(await a.look()).adrift
+
+    file.unlink()
+    if replaced:
+        write(file, database(index=1000))
+
+    o = await a.look()
+    assert View(o).adrift
+    assert isinstance(o.disk, Known)
+    assert o.disk.value.data is Data.ABSENT
+
+
+async def test_an_etcd_that_opens_its_database_in_the_middle_of_a_look_is_not_adrift(site: Site) -> None:
+    """As it does at its start, and when it has rewritten it or was sent another."""
+    await site.alive("ab")
+    a, _ = site.nodes.values()
+    (a.directory / "member" / "snap" / "db").unlink()
+
+    site.meanwhile = lambda: a.child.begin(a.child.member, a.child.cluster)
+
+    assert not View(await a.look()).adrift
+
+
 async def test_an_etcd_that_makes_its_files_in_the_middle_of_a_look_is_not_told_that_they_were_deleted(
     site: Site,
 ) -> None:

@@ -9,6 +9,9 @@ etcd would: a data set decides who one is, flags only where there is none.
 from __future__ import annotations
 
 import asyncio
+import fcntl
+import os
+import weakref
 from collections import Counter
 from contextlib import asynccontextmanager, suppress
 from dataclasses import dataclass, field
@@ -322,6 +325,7 @@ class Child:
         self.setup: m.Setup | None = None
         self.graces: list[float] = []
         self.told = self.looks = 0
+        self._unlock: Callable[[], object] = lambda: None
 
     @property
     def runs(self) -> bool:
@@ -363,13 +367,22 @@ class Child:
             self._process = m.Stopped()
 
     def begin(self, member: m.Id, cluster: m.Id) -> None:
-        """It runs as this member, and its log says so."""
+        """It runs as this member, its log says so, and it holds the lock on its database."""
         self.member, self.cluster = member, cluster
         write_log(self._node.directory / "member" / "wal", member, cluster)
+        self._lock(self._node.directory / m.MEMBER / m.DATABASE)
         self._process = m.Running(4711, self._site.now(), setup=self.setup)
+
+    def _lock(self, path: Path) -> None:
+        self._unlock()
+        path.parent.mkdir(exist_ok=True)
+        lock = os.open(path, os.O_RDWR | os.O_CREAT)
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        self._unlock = weakref.finalize(self, os.close, lock)
 
     def end(self, how: m.Exit) -> None:
         if self.runs:
+            self._unlock()
             self._process = m.Stopped(how, how.value)
             self._site.settle()
             self._node.loop.etcd_ended()
