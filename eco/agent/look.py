@@ -141,6 +141,8 @@ class Looker:
         serves = isinstance(mine, Known) and mine.value.readable
         theirs = NOT_SERVED if serves else await self._theirs(peers, known, deadline)
         served = serves or isinstance(theirs, Known)
+        if served:
+            self.end()  # a cluster that serves takes snapshots, which no listing of before has
         if not served and (unlisted := omitted(registry, group)):
             peers |= await answering(self.world.peers, unlisted, group, deadline)
             known += tuple(each for each in unlisted if each.name in peers)

@@ -451,6 +451,20 @@ async def test_a_listing_ends_when_a_peer_is_back_that_may_have_left_a_last_snap
     assert (await a.look()).archive == Known(ArchiveView((SNAPSHOT,)))
 
 
+async def test_a_listing_ends_when_the_cluster_serves_which_takes_snapshots(site: Site) -> None:
+    await site.alive("a")
+    (a,) = site.nodes.values()
+    down(a)
+    assert (await a.look()).archive == Known(ArchiveView())
+
+    await a.child.start((), {})
+    await a.look()
+    site.snapshots.append(SNAPSHOT)
+    down(a)
+
+    assert (await a.look()).archive == Known(ArchiveView((SNAPSHOT,)))
+
+
 async def test_a_listing_of_a_store_that_looked_empty_does_not_stand_once_it_is_back(site: Site) -> None:
     (a,) = site.add("a")
     assert (await a.look()).archive == Known(ArchiveView())
