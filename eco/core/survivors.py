@@ -82,16 +82,18 @@ def forgetful(view: View, also: frozenset[Id] = frozenset()) -> str:
         left = {v.member_id: v.name for v in voters if not _lost(view, v, also)}
         reach = max((view.logs.get(member, 0) for member in left), default=0)
         longer = {r.name for r in view.kin if r.last_index > reach}
-        more = [r.name for r in view.reports.values() if r.name in longer or _gave_nothing(view, r)]
+        more = [r.name for r in view.reports.values() if r.name in longer or _gave_less(view, r)]
         if left and left.keys() <= short and (more or max(view.logs.values()) > reach):
             whose = listed(sorted(more) or [view.o.me])
             return f"{listed(sorted(left.values()))} lack what was committed, and {whose}, which has more, cannot lead"
     return ""
 
 
-def _gave_nothing(view: View, report: Report) -> bool:
-    """Whether a damaged log, frozen for the next number, has turned out to be of no use for it (`offered`)."""
-    return report.holding is Holding.DAMAGED and report.frozen == view.next_number and not report.last_index
+def _gave_less(view: View, report: Report) -> bool:
+    """Whether a damaged log, frozen for the next number, has turned out to give less than it seemed to, or nothing
+    (`offered`). Were the number burnt for that, it would seem to have more again."""
+    less = report.shortened or not report.last_index
+    return less and report.holding is Holding.DAMAGED and report.frozen == view.next_number
 
 
 def _unaware(view: View, also: frozenset[Id]) -> str:

@@ -133,6 +133,8 @@ class Files:
     """A value in its database is another than the one that was written, and no checksum tells."""
     torn: bool = False
     """The end of its log cannot be kept in an extraction."""
+    breaks: Entry | None = None
+    """Its log is damaged behind this entry, and no database leads past that."""
     starved: bool = False
     """Its etcd hears the leader, and is given no entries: it is being sent a database, say."""
     voters: Mapping[Id, tuple[str, ...]] = field(default_factory=dict)

@@ -497,6 +497,8 @@ class StageTools(Port):
         if files.torn and log.before is not None:
             self._stage.judge.torn |= {log.write}
             dropped, because, log = (log.index, log.index), "the last entry could not be kept", log.before
+        if files.breaks is not None:
+            dropped, because, log = (files.breaks.index + 1, log.index), "the log is damaged", files.breaks
         db = into / "db"
         content = self._stage.new_database(log)
         _write(db, content)

@@ -106,6 +106,27 @@ def test_the_third_one_cannot_lead_yet(third: str) -> None:
     told("abc", story, snapshots_every=OFTEN, loses=third.endswith("for good"))
 
 
+def test_the_third_one_seems_to_have_more_and_gives_less() -> None:
+    """The recovery is not called off for that: with the next number its log would seem to have more again."""
+
+    async def story(stage: Stage) -> None:
+        await reverted(stage)
+        files, image = stage.machines["c"].volume.files, stage.machines["a"].volume.files
+        assert files is not None
+        assert image is not None
+        assert image.log is not None
+        files.unstartable, files.damage, files.breaks = True, "a bit has flipped", image.log.root
+        stage.judge.obeying = True
+
+        on(stage, "abc")
+        await stage.until(healthy("abc"), WELL, "well")
+
+        assert max(stage.judge.charters) == 2
+        assert stage.judge.charters[2].loss is not None
+
+    told("abc", story, snapshots_every=OFTEN, loses=True)
+
+
 def test_the_images_are_younger_than_the_last_sign_of_life() -> None:
     """So that it does not tell that they are any. But the third one is here, and most lack what it calls committed."""
 
