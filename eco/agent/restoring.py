@@ -342,7 +342,7 @@ class Restoring:
             if broken and (spared := await self._spared(job, member, place, job.loan, 0)):
                 return spared
             raise
-        loan = job.loan if own.how is How.RAW else None  # else the log has gone on, up to an entry that etcd dies of
+        loan = None if own.how is How.PART else job.loan  # the log has gone on, up to an entry that etcd dies of
         if own.kept_index >= own.last_index or (job.spares == () and loan is None):
             return own
         # A spare is tried in the same place, for the disk need not have room for two: what came before is gone then.

@@ -76,7 +76,8 @@ class Extracted(Struct, frozen=True):
 
     `db`, without the trailing hash that a snapshot has, is a file below `into`, or the member's own where
     nothing was applied: it is read and never written. `last_term` and
-    `last_index` are those of the last entry that could be read. `kept_index` is the last entry whose
+    `last_index` are those of the last entry that could be read; where the member has no database of its own to go on
+    from, behind every damage, as another one may lead there. `kept_index` is the last entry whose
     effect `db` holds. `dropped` are the first and the last entry that it does not hold, though they
     were in the log; the last is None where nobody can tell, and `dropped` is None where nothing is
     missing. `because` is a sentence about that.
@@ -120,6 +121,11 @@ async def extract(  # noqa: PLR0913 - what to read, where to, with what, and who
     extracted = await work.best()
     if spare is not None and extracted.how is How.RAW:
         raise Corrupt(f"the log does not go on from {spare.name}: {extracted.because}")
+    if extracted.dropped and (spare is not None or not work.database.consistent_index):
+        with explained(member):
+            behind = await in_thread("reading the log", salvage.furthest, member / "wal")
+        term, index = max((extracted.last_term, extracted.last_index), behind)
+        extracted = replace(extracted, last_term=term, last_index=index)
     _logger.log(
         logging.WARNING if extracted.dropped else logging.INFO,
         "%s: %s",

@@ -60,8 +60,7 @@ def reaching(directory: Path, log: wal.Log, database: Database) -> wal.Log:
     shows. Raises `OSError`.
     """
     if log.damage and not database.consistent_index:
-        entries = (wal.position(record[1]) for record in wal.remains(directory) if record and record[0] == wal.ENTRY)
-        term, index = max(chain([(log.last_term, log.last_index)], entries))
+        term, index = max((log.last_term, log.last_index), furthest(directory))
         return replace(log, last_term=term, last_index=index)
     if not (damage := cut(log, database)):
         return log
@@ -69,6 +68,12 @@ def reaching(directory: Path, log: wal.Log, database: Database) -> wal.Log:
     run = _following(directory, database)
     term, index = max((log.last_term, log.last_index), run.last if run else applied)
     return replace(log, last_term=term, last_index=index, damage=log.damage or damage)
+
+
+def furthest(directory: Path) -> tuple[int, int]:
+    """Term and index of the last entry behind every damage; zeros where there is none. Raises `OSError`."""
+    entries = (wal.position(record[1]) for record in wal.remains(directory) if record and record[0] == wal.ENTRY)
+    return max(entries, default=(0, 0))
 
 
 def write(directory: Path, database: Database, into: Path) -> bool:

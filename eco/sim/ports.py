@@ -502,7 +502,7 @@ class StageTools(Port):
         db = into / "db"
         content = self._stage.new_database(log)
         _write(db, content)
-        how = How.APPLIED if files.garbled and not spare else How.WHOLE
+        how = How.APPLIED if files.garbled and not spare else How.PART if files.torn else How.WHOLE
         if how is How.APPLIED:
             self._garbled |= {content}
         return Extracted(db, how, files.log.term, files.log.index, log.index, dropped, because)

@@ -16,7 +16,7 @@ from msgspec.structs import replace
 
 from eco.agent.restoring import EtcdTools, Job, Restoring
 from eco.clock import now
-from eco.core.model import DATABASE, MEMBER, Origin, Pledge, Side
+from eco.core.model import DATABASE, MEMBER, Loan, Origin, Pledge, Side
 from eco.etcd.client import EtcdClient
 from eco.etcd.datadir import EtcdDirectory
 from eco.snapshots import Archive
@@ -134,3 +134,41 @@ async def test_what_can_still_be_had_is_kept(
     kept = restored.revision - 1 if restored else 0
     assert (worker.work.failed, kept) == ("", harms.owed()), (worker.work.hopeless, restored and restored.dropped)
     assert restored is None or kept == KEYS or restored.dropped
+
+
+@pytest.mark.parametrize("behind", ["is stored", "is lent", "is not to be had"])
+@pytest.mark.parametrize("database", ["missing", "begun anew"])
+async def test_a_log_is_not_ended_at_its_damage_while_a_database_may_lead_past_it(
+    etcd_binaries: Binaries, addresses: Addresses, tmp_path: Path, database: str, behind: str
+) -> None:
+    """An etcd that finds no database makes an empty one, before it dies of the log."""
+    (server,), client, stored = founders(etcd_binaries.etcd, addresses.several(1), tmp_path), EtcdClient(), Stored()
+    store, member, snapshots = MemoryStore(), server.directory / "member", {}
+    archive = Archive(store, "k")
+    async with serving([server], client):
+        for count in range(30, KEYS + 1, 30):
+            await stored.put(server, *map(key, range(count - 30, count)))
+            async with aclosing(client.snapshot(server.urls)) as stream:
+                snapshots[count] = await archive.save(stream, **ABOUT, progress=lambda _: None)
+        server.kill()
+    await stored.close()
+    harm(member, Harms(KEYS, "missing", 45, deadly=False, snaps="sound", spares=()))
+    if database == "begun anew":
+        server.start()
+        server.ended(20)
+    if behind == "is not to be had":
+        store.objects = {name: content for name, content in store.objects.items() if snapshots[90].key not in name}
+    data = EtcdDirectory(server.directory, "a")
+    side = Side(2, "33333333", "k-g2-token", Origin.SURVIVOR, MEMBER, bump=False)
+    data.stamp("test", replace(data.look(running=False).stamp, started=True, side=side, pledge=Pledge(2, ())))
+    worker = Restoring(data, archive, EtcdTools(etcd_binaries, 1000), now, lambda: None)
+    loan = Loan("b", 0) if behind == "is lent" else None
+    spares = (snapshots[30],) if loan else (snapshots[90], snapshots[30])
+
+    await worker.begin(Job(side, member, "a", server.at.peer_url, spares=spares, loan=loan))
+    await wait_until(lambda: not worker.work.busy, 120, "it is made ready, or awaits a database")
+
+    restored = data.look(running=False).restored
+    data.close()
+    assert (restored and restored.revision - 1, worker.work.borrows) == (KEYS if behind == "is stored" else None, loan)
+    assert restored or "needs another database" in worker.work.failed
