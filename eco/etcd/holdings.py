@@ -148,7 +148,7 @@ class Holdings:
             _logger.debug("%s is not read: %s", self._database, fault)
             lasting = state if isinstance(fault, Corrupt) else None
             log = salvage.reaching(self._path / "wal", log, bolt.EMPTY) if lasting else log
-            return Findings(lasting, log, changing=_changing(log, bolt.EMPTY))
+            return Findings(lasting, log, committed=log.commit, changing=_changing(log, bolt.EMPTY))
         if useless and not log.damage:
             log = replace(log, damage=self._bereft())
         if salvage.is_anothers(log, read):

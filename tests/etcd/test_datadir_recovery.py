@@ -282,6 +282,22 @@ async def test_a_damaged_log_without_its_database_is_offered_to_its_end(
     assert "" not in {frozen.damage, aside.damage}
 
 
+@pytest.mark.parametrize("left", [b"", b"garbage" * 9999], ids=["empty", "garbage"])
+async def test_a_log_without_its_database_tells_what_is_committed(
+    left: bytes, etcd_binaries: Binaries, addresses: Addresses, data: EtcdDirectory
+) -> None:
+    """Else a recovery from it would not say that its last entries may have been replaced."""
+    server, client, stored = Server(etcd_binaries.etcd, "a", addresses.fresh(), data.path), EtcdClient(), Stored()
+    async with serving([server], client):
+        await stored.put(server, "one", "two")
+        server.kill()
+    await stored.close()
+
+    (data.path / "member" / "snap" / "db").write_bytes(left)
+
+    assert data.look(running=False).committed == wal.read(server.wal).commit > 0
+
+
 async def test_a_damaged_log_that_was_set_aside_is_read_to_where_it_breaks(data: EtcdDirectory) -> None:
     data.stamp("test", replace(OLD, pledge=None, side=None))
     write_member(data.path, "a1", "c1")
