@@ -3,6 +3,7 @@ from __future__ import annotations
 import asyncio
 import secrets
 import shutil
+import subprocess
 import time
 from collections import Counter
 from contextlib import suppress
@@ -86,6 +87,8 @@ async def test_etcd_does_not_start_on_its_log_alone(each: Bench) -> None:
 
     try:
         status = server.ended(15)
+    except subprocess.TimeoutExpired:
+        raise AssertionError("etcd runs on its log alone") from None
     finally:
         server.kill()
     assert exits.judge(status, (each.home / f"{server.name}.log").read_bytes())[0] is Exit.DAMAGED

@@ -2001,7 +2001,7 @@ FOUND = (
         "eco/etcd/restore.py",
         "segment.rename(segment.with_name(_BEHIND_SNAPSHOT))",
         "pass",
-        "tests/etcd/test_restore.py::test_etcd_does_not_start_on_its_log_alone",
+        "tests/etcd/test_restore.py::test_etcd_does_not_start_on_its_log_alone[3.6.14]",
     ),
     mutant(
         "found: a database under a running etcd is not looked for",
