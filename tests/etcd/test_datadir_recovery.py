@@ -239,7 +239,7 @@ async def test_a_damaged_logs_data_reaches_as_far_as_its_database(
     server, client, stored = Server(etcd_binaries.etcd, "a", addresses.fresh(), data.path), EtcdClient(), Stored()
     async with serving([server], client):
         await stored.put(server, *(f"key/{number}" for number in range(20)))
-        await until(lambda: has_applied(data, 22), 10, "the database has what was put")
+        await until(lambda: has_applied(data, wal.read(server.wal).last_index), 10, "the database has the whole log")
         server.kill()
     await stored.close()
     sound = wal.read(server.wal)
