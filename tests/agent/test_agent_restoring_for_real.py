@@ -34,7 +34,7 @@ if TYPE_CHECKING:
     from collections.abc import AsyncGenerator, Callable
     from pathlib import Path
 
-    from eco.core.model import Work
+    from eco.core.model import Restored, Snapshot, Work
     from eco.etcd.install import Binaries
     from tests.support import Addresses
 
@@ -201,6 +201,20 @@ async def test_a_log_whose_database_is_too_old_or_unreadable_goes_on_from_a_snap
     assert (restored.revision, restored.dropped) == (revision, "")
 
 
+async def made_ready(server: Server, etcd_binaries: Binaries, archive: Archive, snapshot: Snapshot) -> Restored:
+    """What comes of a dead server's data, which may go on from this snapshot."""
+    data = EtcdDirectory(server.directory, "a")
+    side = Side(2, "33333333", "k-g2-token", Origin.SURVIVOR, MEMBER, bump=False)
+    data.stamp("test", replace(data.look(running=False).stamp, started=True, side=side))
+    worker = Restoring(data, archive, EtcdTools(etcd_binaries, 1000), now, lambda: None)
+    await worker.begin(Job(side, server.directory / "member", "a", server.at.peer_url, spares=(snapshot,)))
+    await wait_until(lambda: not worker.work.busy, 120, "it is made ready")
+    restored = data.look(running=False).restored
+    data.close()
+    assert restored is not None, worker.work
+    return restored
+
+
 async def test_what_a_log_gives_in_part_outlasts_a_snapshot_that_gives_no_more(
     etcd_binaries: Binaries, addresses: Addresses, tmp_path: Path
 ) -> None:
@@ -217,17 +231,9 @@ async def test_what_a_log_gives_in_part_outlasts_a_snapshot_that_gives_no_more(
         server.kill()
     await stored.close()
     appended(server.directory / "member", DEADLY, committed=True)
-    data = EtcdDirectory(server.directory, "a")
-    side = Side(2, "33333333", "k-g2-token", Origin.SURVIVOR, MEMBER, bump=False)
-    data.stamp("test", replace(data.look(running=False).stamp, started=True, side=side))
-    worker = Restoring(data, archive, EtcdTools(etcd_binaries, 1000), now, lambda: None)
 
-    await worker.begin(Job(side, server.directory / "member", "a", server.at.peer_url, spares=(snapshot,)))
-    await wait_until(lambda: not worker.work.busy, 120, "it is made ready")
+    restored = await made_ready(server, etcd_binaries, archive, snapshot)
 
-    restored = data.look(running=False).restored
-    data.close()
-    assert restored is not None, worker.work
     assert restored.revision == revision
 
 
@@ -247,17 +253,9 @@ async def test_a_log_whose_database_is_lost_is_kept_up_to_an_entry_that_etcd_die
     await stored.close()
     deadly = appended(server.directory / "member", DEADLY, committed=True).last_index
     (server.directory / "member" / "snap" / "db").write_bytes(b"garbage" * 9999 if harm == "garbage" else b"")
-    data = EtcdDirectory(server.directory, "a")
-    side = Side(2, "33333333", "k-g2-token", Origin.SURVIVOR, MEMBER, bump=False)
-    data.stamp("test", replace(data.look(running=False).stamp, started=True, side=side))
-    worker = Restoring(data, archive, EtcdTools(etcd_binaries, 1000), now, lambda: None)
 
-    await worker.begin(Job(side, server.directory / "member", "a", server.at.peer_url, spares=(snapshot,)))
-    await wait_until(lambda: not worker.work.busy, 120, "it is made ready")
+    restored = await made_ready(server, etcd_binaries, archive, snapshot)
 
-    restored = data.look(running=False).restored
-    data.close()
-    assert restored is not None, worker.work
     assert (restored.revision, restored.index) == (revision, deadly - 1)
     assert f"entries {deadly} to {deadly} are dropped" in restored.dropped
 

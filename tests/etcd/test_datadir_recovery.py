@@ -231,17 +231,23 @@ async def test_a_member_killed_at_any_moment_of_a_leaders_snapshot_has_a_sound_l
 # ------------------------------------------------------------------ what was set aside
 
 
-@pytest.mark.parametrize("how", ["a flipped bit", "no log"])
-async def test_a_damaged_logs_data_reaches_as_far_as_its_database(
-    how: str, etcd_binaries: Binaries, addresses: Addresses, data: EtcdDirectory
-) -> None:
-    """It would be passed over for an old snapshot, and a person be offered to begin with nothing."""
+async def twenty_keys(etcd_binaries: Binaries, addresses: Addresses, data: EtcdDirectory) -> Server:
+    """An etcd that was killed when its database had `key/0` to `key/19`."""
     server, client, stored = Server(etcd_binaries.etcd, "a", addresses.fresh(), data.path), EtcdClient(), Stored()
     async with serving([server], client):
         await stored.put(server, *(f"key/{number}" for number in range(20)))
         await until(lambda: has_applied(data, wal.read(server.wal).last_index), 10, "the database has the whole log")
         server.kill()
     await stored.close()
+    return server
+
+
+@pytest.mark.parametrize("how", ["a flipped bit", "no log"])
+async def test_a_damaged_logs_data_reaches_as_far_as_its_database(
+    how: str, etcd_binaries: Binaries, addresses: Addresses, data: EtcdDirectory
+) -> None:
+    """It would be passed over for an old snapshot, and a person be offered to begin with nothing."""
+    server = await twenty_keys(etcd_binaries, addresses, data)
     sound = wal.read(server.wal)
     applied = bolt.read(data.path / "member" / "snap" / "db").consistent_index
     (segment,) = wal.segments(server.wal)
@@ -262,11 +268,7 @@ async def test_a_damaged_log_without_its_database_is_offered_to_its_end(
     left: bytes, etcd_binaries: Binaries, addresses: Addresses, data: EtcdDirectory
 ) -> None:
     """A snapshot of after the damage would be taken in its place, and not gone on from."""
-    server, client, stored = Server(etcd_binaries.etcd, "a", addresses.fresh(), data.path), EtcdClient(), Stored()
-    async with serving([server], client):
-        await stored.put(server, *(f"key/{number}" for number in range(20)))
-        server.kill()
-    await stored.close()
+    server = await twenty_keys(etcd_binaries, addresses, data)
     sound = wal.read(server.wal)
     (segment,) = wal.segments(server.wal)
     segment.write_bytes(segment.read_bytes().replace(b"key/9", b"kex/9", 1))
@@ -287,11 +289,7 @@ async def test_a_log_without_its_database_tells_what_is_committed(
     left: bytes, etcd_binaries: Binaries, addresses: Addresses, data: EtcdDirectory
 ) -> None:
     """Else a recovery from it would not say that its last entries may have been replaced."""
-    server, client, stored = Server(etcd_binaries.etcd, "a", addresses.fresh(), data.path), EtcdClient(), Stored()
-    async with serving([server], client):
-        await stored.put(server, "one", "two")
-        server.kill()
-    await stored.close()
+    server = await twenty_keys(etcd_binaries, addresses, data)
 
     (data.path / "member" / "snap" / "db").write_bytes(left)
 
