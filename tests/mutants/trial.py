@@ -13,6 +13,7 @@ from dataclasses import dataclass, field
 from importlib.abc import MetaPathFinder
 from importlib.machinery import SourceFileLoader
 from importlib.util import spec_from_file_location
+from tempfile import TemporaryDirectory
 from typing import TYPE_CHECKING, TypeAlias
 
 import pytest
@@ -69,8 +70,9 @@ def held(job: Job) -> tuple[str, Trial]:
     sys.meta_path.insert(0, _Finder(modules))
     trial, said, began = Trial(), io.StringIO(), time.monotonic()
     options = (*UNUSED, f"--timeout={LONGEST}", f"--rootdir={ROOT}")
-    with redirect_stdout(said), redirect_stderr(said):
-        pytest.main([*options, *(str(ROOT / test) for test in tests)], plugins=[trial])
+    # Two trials that end together would both tidy up pytest's common directory, and one would fail over that.
+    with TemporaryDirectory(prefix="eco-") as own, redirect_stdout(said), redirect_stderr(said):
+        pytest.main([*options, f"--basetemp={own}/t", *(str(ROOT / test) for test in tests)], plugins=[trial])
     if not (trial.passed or trial.convicted or trial.failed):
         trial.failed["pytest"] = said.getvalue().strip().rpartition("\n")[2]
     unread = sorted(set(modules) - set(sys.modules))
