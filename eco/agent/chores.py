@@ -125,9 +125,7 @@ class Pulse:
     async def _feel(self, url: str, *, read: bool) -> tuple[str, bool, bool, bool]:
         """Leader, whether reads work (taken on trust between two reads), whether it is a learner, and whether its data
         is not where it was."""
-        deleted, leader, learns = False, "", False
-        with suppress(Unavailable):
-            deleted = not self.world.data.is_there()
+        deleted, leader, learns = self.looker.is_loose(), "", False
         try:
             with suppress(Refused):  # who is shut out still learns whether a quorum serves
                 status = await self.world.api.status((url,))

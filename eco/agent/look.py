@@ -124,7 +124,7 @@ class Looker:
         disk = await asyncio.to_thread(self.look_at_disk) if beside else self.look_at_disk()
         if isinstance(disk, Known) and not running:
             await self._recognise(disk.value)
-        loose = running and self._is_loose()
+        loose = running and self.is_loose()
         # The provider's watch may change these while we wait: one look speaks of one list.
         group, known, instance = self.group, self.known, self.instance
         others = tuple(i for i in known if i.name != self.world.me)
@@ -175,9 +175,9 @@ class Looker:
             upkeep=self.world.care.facts,
         )
         # Before etcd has answered it may not have opened its database, and for a moment it lets go of one it replaces.
-        return self._with_settings(_bared(o) if loose and isinstance(mine, Known) and self._is_loose() else o)
+        return self._with_settings(_bared(o) if loose and isinstance(mine, Known) and self.is_loose() else o)
 
-    def _is_loose(self) -> bool:
+    def is_loose(self) -> bool:
         """Whether my etcd works on files that are not in my data directory, as far as the disk tells."""
         with suppress(Unavailable):
             return not self.world.data.is_there()

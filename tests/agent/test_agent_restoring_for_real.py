@@ -34,7 +34,7 @@ if TYPE_CHECKING:
     from collections.abc import AsyncGenerator, Callable
     from pathlib import Path
 
-    from eco.core.model import Restored, Snapshot, Work
+    from eco.core.model import Pledge, Restored, Snapshot, Work
     from eco.etcd.install import Binaries
     from tests.support import Addresses
 
@@ -109,6 +109,19 @@ async def test_a_lone_survivors_data_goes_on_as_a_new_generation(
     assert (status.revision > revision + 1_000_000) == bump
 
 
+async def backed_up(server: Server, client: EtcdClient, archive: Archive) -> Snapshot:
+    async with aclosing(client.snapshot(server.urls)) as stream:
+        return await archive.save(stream, **ABOUT, progress=lambda _: None)
+
+
+def claimed(server: Server, pledge: Pledge | None = None) -> tuple[EtcdDirectory, Side]:
+    """A dead server's data directory, stamped for a side that is to be made of its log."""
+    data = EtcdDirectory(server.directory, "a")
+    side = Side(2, "33333333", "k-g2-token", Origin.SURVIVOR, MEMBER, bump=False)
+    data.stamp("test", replace(data.look(running=False).stamp, started=True, side=side, pledge=pledge))
+    return data, side
+
+
 def lose_all(database: Path) -> None:
     database.write_bytes(bytes(8192))
 
@@ -132,8 +145,7 @@ async def test_a_log_whose_database_is_garbage_is_kept_whole_by_a_snapshot(
     archive = Archive(MemoryStore(), "k")
     async with serving([server], client):
         await stored.put(server, "early")
-        async with aclosing(client.snapshot(server.urls)) as stream:
-            snapshot = await archive.save(stream, **ABOUT, progress=lambda _: None)
+        snapshot = await backed_up(server, client, archive)
         await stored.put(server, *(f"late/{number:03}" for number in range(200)))
         database = server.directory / "member" / "snap" / "db"
         await wait_until(lambda: b"late/199" in database.read_bytes(), 10, "they are in the database")
@@ -148,9 +160,7 @@ async def test_a_log_whose_database_is_garbage_is_kept_whole_by_a_snapshot(
     if lags:
         database.write_bytes(behind)
     harm(database)
-    data = EtcdDirectory(server.directory, "a")
-    side = Side(2, "33333333", "k-g2-token", Origin.SURVIVOR, MEMBER, bump=False)
-    data.stamp("test", replace(data.look(running=False).stamp, started=True, side=side))
+    data, side = claimed(server)
     worker = Restoring(data, archive, EtcdTools(etcd_binaries, 1000), now, lambda: None)
     job = Job(side, server.directory / "member", "a", server.at.peer_url, wary=harm is garble_a_record and not lags)
 
@@ -177,16 +187,13 @@ async def test_a_log_whose_database_is_too_old_or_unreadable_goes_on_from_a_snap
         old = b"".join([chunk async for chunk in client.snapshot(server.urls)])[:-32]
         for _ in range(70):
             await stored.call(server, "KV.Put", "PutRequest", key=b"large", value=bytes(1 << 20))
-        async with aclosing(client.snapshot(server.urls)) as stream:
-            snapshot = await archive.save(stream, **ABOUT, progress=lambda _: None)
+        snapshot = await backed_up(server, client, archive)
         await stored.put(server, "late")
         revision = (await client.status(server.urls)).revision
     await stored.close()
     database.write_bytes(old)
     wal.segments(server.wal)[0].unlink()
-    data = EtcdDirectory(server.directory, "a")
-    side = Side(2, "33333333", "k-g2-token", Origin.SURVIVOR, MEMBER, bump=False)
-    data.stamp("test", replace(data.look(running=False).stamp, started=True, side=side))
+    data, side = claimed(server)
     if harm == "unreadable":
         database.unlink()
         database.symlink_to(EIO)
@@ -203,9 +210,7 @@ async def test_a_log_whose_database_is_too_old_or_unreadable_goes_on_from_a_snap
 
 async def made_ready(server: Server, etcd_binaries: Binaries, archive: Archive, snapshot: Snapshot) -> Restored:
     """What comes of a dead server's data, which may go on from this snapshot."""
-    data = EtcdDirectory(server.directory, "a")
-    side = Side(2, "33333333", "k-g2-token", Origin.SURVIVOR, MEMBER, bump=False)
-    data.stamp("test", replace(data.look(running=False).stamp, started=True, side=side))
+    data, side = claimed(server)
     worker = Restoring(data, archive, EtcdTools(etcd_binaries, 1000), now, lambda: None)
     await worker.begin(Job(side, server.directory / "member", "a", server.at.peer_url, spares=(snapshot,)))
     await wait_until(lambda: not worker.work.busy, 120, "it is made ready")
@@ -245,8 +250,7 @@ async def test_a_log_whose_database_is_lost_is_kept_up_to_an_entry_that_etcd_die
     archive = Archive(MemoryStore(), "k")
     async with serving([server], client):
         await stored.put(server, "early")
-        async with aclosing(client.snapshot(server.urls)) as stream:
-            snapshot = await archive.save(stream, **ABOUT, progress=lambda _: None)
+        snapshot = await backed_up(server, client, archive)
         await stored.put(server, "acknowledged")
         revision = (await client.status(server.urls)).revision
         server.kill()

@@ -8,20 +8,17 @@ from __future__ import annotations
 
 import itertools
 import random
-from contextlib import aclosing
 from typing import TYPE_CHECKING, NamedTuple
 
 import pytest
-from msgspec.structs import replace
 
 from eco.agent.restoring import EtcdTools, Job, Restoring
 from eco.clock import now
-from eco.core.model import DATABASE, MEMBER, Loan, Origin, Pledge, Side
+from eco.core.model import DATABASE, Loan, Pledge
 from eco.etcd.client import EtcdClient
-from eco.etcd.datadir import EtcdDirectory
 from eco.snapshots import Archive
 from eco.testing import MemoryStore
-from tests.agent.test_agent_restoring_for_real import ABOUT
+from tests.agent.test_agent_restoring_for_real import backed_up, claimed
 from tests.etcd.servers import founders, serving
 from tests.etcd.stored import Stored, garble, rot
 from tests.etcd.test_extract import DEADLY, appended, flipped, spoil
@@ -109,17 +106,14 @@ async def test_what_can_still_be_had_is_kept(
         for count in range(30, KEYS + 1, 30):
             await stored.put(server, *map(key, range(count - 30, count)))
             if count in harms.spares:
-                async with aclosing(client.snapshot(server.urls)) as stream:
-                    snapshots[count] = await archive.save(stream, **ABOUT, progress=lambda _: None)
+                snapshots[count] = await backed_up(server, client, archive)
             if count == harms.holds:
                 database = b"".join([chunk async for chunk in client.snapshot(server.urls)])[:-32]
         server.kill()
     await stored.close()
     (member / DATABASE).write_bytes(database)
     harm(member, harms)
-    data = EtcdDirectory(server.directory, "a")
-    side = Side(2, "33333333", "k-g2-token", Origin.SURVIVOR, MEMBER, bump=False)
-    data.stamp("test", replace(data.look(running=False).stamp, started=True, side=side, pledge=Pledge(2, ())))
+    data, side = claimed(server, Pledge(2, ()))
     worker = Restoring(data, archive, EtcdTools(etcd_binaries, 1000), now, lambda: None)
     if harms.database in {"sound", "page", "record"}:  # a snapshot that has more than the log seems to is no spare
         seems = data.look(running=False).last_index
@@ -148,8 +142,7 @@ async def test_a_log_is_not_ended_at_its_damage_while_a_database_may_lead_past_i
     async with serving([server], client):
         for count in range(30, KEYS + 1, 30):
             await stored.put(server, *map(key, range(count - 30, count)))
-            async with aclosing(client.snapshot(server.urls)) as stream:
-                snapshots[count] = await archive.save(stream, **ABOUT, progress=lambda _: None)
+            snapshots[count] = await backed_up(server, client, archive)
         server.kill()
     await stored.close()
     harm(member, Harms(KEYS, "missing", 45, deadly=False, snaps="sound", spares=()))
@@ -158,9 +151,7 @@ async def test_a_log_is_not_ended_at_its_damage_while_a_database_may_lead_past_i
         server.ended(20)
     if behind == "is not to be had":
         store.objects = {name: content for name, content in store.objects.items() if snapshots[90].key not in name}
-    data = EtcdDirectory(server.directory, "a")
-    side = Side(2, "33333333", "k-g2-token", Origin.SURVIVOR, MEMBER, bump=False)
-    data.stamp("test", replace(data.look(running=False).stamp, started=True, side=side, pledge=Pledge(2, ())))
+    data, side = claimed(server, Pledge(2, ()))
     worker = Restoring(data, archive, EtcdTools(etcd_binaries, 1000), now, lambda: None)
     loan = Loan("b", 0) if behind == "is lent" else None
     spares = (snapshots[30],) if loan else (snapshots[90], snapshots[30])
