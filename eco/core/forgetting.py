@@ -15,7 +15,7 @@ from eco.core.decision import Lack
 from eco.core.model import MEMBER, Holding, Stopped
 from eco.core.quorum import majority
 from eco.core.seeding import listed
-from eco.core.survivors import forgetful
+from eco.core.survivors import forgetful, strangers
 from eco.core.view import LOST
 
 if TYPE_CHECKING:
@@ -161,6 +161,7 @@ def _awaited(view: View, committed: int, *, patient: bool) -> str:
     if whole and not silent:
         way_out = "if that has gone its own way, stop eco there and move the data directory away; else ask eco recover"
         return f"{lacks}: only {min(r.name for r in whole)} has them, in a copy of another node's disk; {way_out}"
+    silent = silent or sorted(strangers(view))  # a voter's volume may have gone to another machine
     if not silent or not patient:
         return ""
     unheard = [name for name in silent if name not in view.reports]

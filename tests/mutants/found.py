@@ -2031,4 +2031,11 @@ FOUND = (
         "if False and (",
         "tests/agent/test_agent_restoring_harms.py::test_a_log_is_not_ended_at_its_damage_while_a_database_may_lead_past_it",
     ),
+    mutant(
+        "found: images await no listed stranger",
+        "eco/core/forgetting.py",
+        "silent = silent or sorted(strangers(view))",
+        "silent = silent or []",
+        "tests/sim/test_copied_disks.py::test_images_await_a_listed_machine_that_may_have_the_volume_of_a_lost_one",
+    ),
 )

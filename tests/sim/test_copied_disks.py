@@ -252,3 +252,27 @@ def test_a_damaged_log_that_ends_in_an_entry_of_its_own_does_not_bear_out_the_co
         assert generations(stage) == [1]
 
     told("abc", story)
+
+
+@pytest.mark.parametrize("then", ["it boots", "it is called lost"])
+def test_images_await_a_listed_machine_that_may_have_the_volume_of_a_lost_one(then: str) -> None:
+    """c is terminated, its volume is attached to d, and d is slower to boot than the two from images."""
+
+    async def story(stage: Stage) -> None:
+        await restore_two_machines(stage)
+        await cloned(stage, images(stage)["c"])
+        off(stage, "d")
+        destroy(stage, "c")
+
+        on(stage, "ab")
+        await stage.for_seconds(LONG)
+        assert "awaiting d, who may have them; or say that it is lost: eco recover --lost d" in stage.scene()
+        if then == "it boots":
+            on(stage, "d")
+        else:
+            set_back(stage, {name: images(stage)[name] for name in "ab"})  # the judge is told what is given up
+            await recover(stage, "a", "d")
+
+        await stage.until(serves, WELL, "it serves")
+
+    told("abc", story)
