@@ -351,11 +351,13 @@ class Restoring:
     async def _spared(
         self, job: Job, member: Path, place: Path, loan: Loan | None, kept: int
     ) -> extract.Extracted | None:
-        """The log, gone on from the snapshot that takes it furthest; None where none takes it beyond the entry `kept`.
+        """The log, gone on from the snapshot that takes it furthest; None where it is best left at the entry `kept`.
 
-        Unless that is its end, raises `Unavailable` instead while another may come: the `loan`, one that was not to be
+        Unless that is its end, raises `Unavailable` instead while a better may come: the `loan`, one that was not to be
         had, or one in the place of a rotten one.
         """
+        from eco.etcd.extract import How  # noqa: PLC0415 - as the tools
+
         if job.spares is None:
             raise Unavailable("its log does not go on from its database, and the snapshots are not known yet")
         best, missed = None, None
@@ -370,9 +372,11 @@ class Restoring:
             except Corrupt as fault:
                 _logger.warning("%s does not go on from %s: %s", member, snapshot.key, fault)
             else:
-                if extracted.kept_index > kept:  # else its end is a damage that a newer database has passed
-                    if extracted.kept_index >= extracted.last_index:
-                        return extracted
+                # Only a damage ends what is applied whole, and no older database leads past it.
+                spent = extracted.how is How.WHOLE and not (loan or missed)
+                if extracted.kept_index >= kept and (spent or extracted.kept_index >= extracted.last_index):
+                    return extracted
+                if extracted.kept_index > kept:
                     best, kept = snapshot, extracted.kept_index
             with explained(place):
                 spare.unlink(missing_ok=True)

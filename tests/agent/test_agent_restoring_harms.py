@@ -163,3 +163,33 @@ async def test_a_log_is_not_ended_at_its_damage_while_a_database_may_lead_past_i
     data.close()
     assert (restored and restored.revision - 1, worker.work.borrows) == (KEYS if behind == "is stored" else None, loan)
     assert restored or "needs another database" in worker.work.failed
+
+
+@pytest.mark.parametrize("database", ["missing", "begun anew"])
+async def test_no_snapshot_is_awaited_that_is_older_than_one_which_ends_at_the_damage(
+    etcd_binaries: Binaries, addresses: Addresses, tmp_path: Path, database: str
+) -> None:
+    """It could give no more, and may never be had: moved to cold storage, say, or sealed with a key that is gone."""
+    (server,), client, stored = founders(etcd_binaries.etcd, addresses.several(1), tmp_path), EtcdClient(), Stored()
+    store, member = MemoryStore(), server.directory / "member"
+    archive = Archive(store, "k")
+    async with serving([server], client):
+        older = await backed_up(server, client, archive)
+        await stored.put(server, *map(key, range(30)))
+        newer = await backed_up(server, client, archive)
+        await stored.put(server, *map(key, range(30, KEYS)))
+    await stored.close()
+    harm(member, Harms(KEYS, "missing", 45, deadly=False, snaps="sound", spares=()))
+    if database == "begun anew":
+        server.start()
+        server.ended(20)
+    store.objects = {name: content for name, content in store.objects.items() if older.key not in name}
+    data, side = claimed(server, Pledge(2, ()))
+    worker = Restoring(data, archive, EtcdTools(etcd_binaries, 1000), now, lambda: None)
+
+    await worker.begin(Job(side, member, "a", server.at.peer_url, spares=(newer, older)))
+    await wait_until(lambda: not worker.work.busy, 120, "it is made ready, or awaits a database")
+
+    restored = data.look(running=False).restored
+    data.close()
+    assert (worker.work.failed, restored and restored.revision - 1) == ("", 45)
