@@ -401,11 +401,9 @@ class DataDirectory(Protocol):
     def prepare(self, label: str) -> None:
         """Make `member/` durably, before etcd does: it tells a log that was never made from one that was deleted."""
 
-    def note_removal(self, label: str) -> None:
-        """Before a start: say in the log that a removal is committed, where only the database knows. Repeatable.
-
-        Raises `Unavailable` where this is not the directory that was looked at.
-        """
+    def prepare_later_start(self, label: str) -> None:
+        """See that this is the directory that was looked at, and say in its log that a removal is committed, where only
+        the database knows. Repeatable. Raises `Unavailable`."""
 
     def set_aside(self, label: str, why: str, then: Stamp) -> None:
         """Rename `member/`, if there is one, into `eco/old/`, then write `then`. Repeatable."""

@@ -210,7 +210,7 @@ class Actor(Struct, frozen=True):
         elif step.join is not None:
             first = FirstStart(step.join.initial_cluster, token=step.join.token, state="existing")
         else:
-            self.world.data.note_removal("start.commit")
+            self.world.data.prepare_later_start("start.commit")
         command = argv(self.world.binaries, self.world.settings(o.instance), first)
         if stamp != disk.stamp or not disk.stamped:
             self.world.data.stamp("start.stamp", stamp)

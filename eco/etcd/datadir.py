@@ -189,8 +189,8 @@ class EtcdDirectory:
         """As `DataDirectory.prepare`."""
         self._durable.make(label, self._member)
 
-    def note_removal(self, label: str) -> None:
-        """As `DataDirectory.note_removal`. What cannot be made sense of is etcd's to judge."""
+    def prepare_later_start(self, label: str) -> None:
+        """As `DataDirectory.prepare_later_start`. What cannot be made sense of is etcd's to judge."""
         self._check_same()
         _, found = self._holdings.look(running=False, whole=False)
         with explained(self._member), suppress(Corrupt):

@@ -186,8 +186,8 @@ class Directory:
         self._effect(label)
         self._volume.blank = True
 
-    def note_removal(self, label: str) -> None:
-        """As `DataDirectory.note_removal`; here no member forgets what it has applied."""
+    def prepare_later_start(self, label: str) -> None:
+        """As `DataDirectory.prepare_later_start`; here no member forgets what it has applied."""
 
     def is_there(self) -> bool:
         """As `DataDirectory.is_there`."""

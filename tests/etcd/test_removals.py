@@ -42,9 +42,9 @@ async def test_a_removal_is_noted_once_and_only_where_the_database_has_applied_i
     assert removals.unnoted(member, replace(found, committed=found.log.commit)) == 0
     assert removals.unnoted(member, replace(found, log=replace(found.log, damage="a hole"))) == 0
 
-    directory.note_removal("noted")
+    directory.prepare_later_start("noted")
     once = fingerprint(member)
-    directory.note_removal("again")
+    directory.prepare_later_start("again")
 
     assert wal.read(a.wal) == replace(found.log, commit=found.log.last_index)
     assert (effects, fingerprint(member)) == (["noted"], once)
@@ -70,6 +70,6 @@ async def test_no_commit_is_taken_back_where_a_log_ends_in_many_entries_that_nob
     before = fingerprint(member)
     assert wal.read(first.wal, whole=False).commit < wal.read(first.wal).commit
 
-    EtcdDirectory(first.directory, on_effect=effects.append).note_removal("noted")
+    EtcdDirectory(first.directory, on_effect=effects.append).prepare_later_start("noted")
 
     assert (effects, fingerprint(member)) == ([], before)
