@@ -3,8 +3,11 @@ from __future__ import annotations
 import asyncio
 from typing import TYPE_CHECKING
 
+import pytest
+
 from eco.cli.dev import control, group, starting
 from eco.cli.dev.home import Home
+from eco.errors import EcoError
 from tests.support import wait_until
 
 if TYPE_CHECKING:
@@ -30,3 +33,12 @@ def test_a_cluster_whose_nodes_were_all_terminated_can_be_started_to_add_others(
     starting.prepare(home, 3, "127.70.0.1", fresh=False, plain=False)
 
     assert home.listing() == group.Listing(1, ())
+
+
+@pytest.mark.timeout(30)
+def test_no_quorum_is_awaited_of_a_cluster_that_does_not_run(tmp_path: Path) -> None:
+    home = Home(tmp_path)
+    group.write(home.group_file, home.found(1, "127.70.0.1", plain=True))
+
+    with pytest.raises(EcoError, match="no dev cluster runs"):
+        starting.await_quorum(home)

@@ -147,7 +147,12 @@ def _has_begun(home: Home) -> bool:
 
 
 def await_quorum(home: Home) -> None:
-    """Wait until most nodes serve: one that was hurt just now recovers first. Not for ever: its agents say why not."""
+    """Wait until most nodes serve: one that was hurt just now recovers first. Not for ever: its agents say why not.
+
+    Raises `EcoError` where nothing runs.
+    """
+    if not home.running():
+        control.ask(home, control.Order(control.Verb.STATUS))
     deadline, told = time.monotonic() + BIRTH, False
     while time.monotonic() < deadline:
         survey = asyncio.run(ask_all(agents(home)))
