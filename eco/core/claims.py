@@ -70,7 +70,9 @@ def unready(view: View, founder: str) -> str:
 def obstacle_to_source(view: View, memory: Memory, policy: Policy) -> str:
     """What keeps me from knowing the best that is left. A claim takes more: the time in which a leader may turn up."""
     if view.registry is None or view.group is None or view.disk is None:
-        return "recovery needs the registry, the provider's list and my data directory"
+        needs = {"the registry": view.o.registry, "the provider's list": view.o.group, "my data directory": view.o.disk}
+        lacks = [f"{what}: {sight.because}" for what, sight in needs.items() if isinstance(sight, Unknown)]
+        return f"recovery needs {'; '.join(lacks) or listed([*needs])}"
     if view.foreign:
         return f"the registry belongs to {view.registry.owner}, this is {view.group.identity}"
     return (
@@ -136,7 +138,10 @@ def _awaited(view: View, voter: Voter) -> str:
     if report is not None and report.paused:
         return f"{voter.name} (paused)"
     if report is not None and report.holding is Holding.LATE:
-        return f"{voter.name} (its directory is empty, and perhaps not mounted yet)"
+        unread = "it cannot read its data directory, where everything may still be: mend what it names"
+        return (
+            f"{voter.name} ({'its directory is empty, and perhaps not mounted yet' if report.incarnation else unread})"
+        )
     if report is not None:
         loose = f"{report.situation}, its data is not frozen for number {view.next_number}"
         return f"{voter.name} ({UNLISTED if view.presence(voter.name) is None else loose})"

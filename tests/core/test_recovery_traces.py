@@ -29,7 +29,7 @@ from eco.core.model import (
     Snapshot,
     Work,
 )
-from eco.core.sight import Known
+from eco.core.sight import Known, Unknown
 from eco.core.steps import Burn, Found, Freeze, Hold, Release, Restore, SetAside, Start, Swap
 from eco.core.survivors import data_sets, offered
 from eco.core.tick import tick
@@ -167,6 +167,21 @@ def test_staging_on_the_store_of_a_production_that_serves_restores_nothing() -> 
 
 
 # ---------------------------------------------------------------- 4, 13: disks
+
+
+def test_a_directory_that_cannot_be_read_is_not_called_empty() -> None:
+    """Who is told that gives it up, with all that is in it."""
+    unread = nothing("c", holding=Holding.LATE, incarnation="", nonce="", volume="")
+
+    step = holds_for(scene(bare(), {"b": nothing("b"), "c": unread}), "c (it cannot read its data directory")
+
+    assert "empty" not in step.because
+
+
+def test_who_cannot_read_its_directory_in_a_recovery_says_why() -> None:
+    o = scene(mine(), {"b": nothing("b"), "c": nothing("c")})
+
+    holds_for(replace(o, disk=Unknown("stamp.json is not JSON")), "my data directory: stamp.json is not JSON")
 
 
 def test_two_voters_whose_volumes_mount_late_are_not_taken_for_wiped() -> None:
