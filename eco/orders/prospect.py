@@ -288,6 +288,10 @@ def _loss(view: View, source: DataSet | Snapshot | None) -> str:
         acknowledged = f"nothing that generation {view.charter.number} has acknowledged"
         return f"{acknowledged} would be lost: the logs that are left include every quorum's"
     lost = sorted({v.name for voters in view.voter_sets for v in voters if not survivors.readable(view, v)})
+    if source.damage:
+        others = [name for name in lost if name != source.holder]
+        theirs = f"writes that only {listed(others)} held may be lost; " if others else ""
+        return f"{theirs}the data of {source.holder} is damaged: how much of it is lost shows only in the recovery"
     if survivors.lossless(view) or not lost:
         return "more was committed than the logs that are left hold: the writes behind their end may be lost"
     return f"writes that only {listed(lost)} held may be lost; the others are kept down to the last entry"

@@ -301,6 +301,20 @@ async def test_the_disk_of_this_machine_speaks_for_its_stopped_agent(eco: Eco, s
     assert fingerprint(disk) == before
 
 
+async def test_a_database_of_this_machine_that_is_garbage_is_told_before_the_others_are_given_up(
+    eco: Eco, stopped: Path, disk: Path
+) -> None:
+    (disk / "member" / "snap").mkdir()
+    (disk / "member" / "snap" / "db").write_bytes(b"garbage" * 9000)
+
+    shown = json.loads(
+        (await eco("recover", "--lost", "n2", "n3", "--dry-run", "--config", stopped, "-o", "json")).stdout
+    )
+
+    assert shown["nodes"][0]["holding"] == "damaged"
+    assert "the data of n1 is damaged" in shown["loss"]
+
+
 @pytest.mark.usefixtures("disk")
 async def test_the_disk_of_this_machine_is_not_offered_to_be_given_up(eco: Eco, stopped: Path) -> None:
     shown = json.loads((await eco("recover", "--config", stopped, "-o", "json")).stdout)

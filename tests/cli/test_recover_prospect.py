@@ -141,6 +141,14 @@ def test_a_damaged_log_is_among_what_is_left() -> None:
     assert seen.source == "the log of a (generation 1, last entry 2/900)"
 
 
+def test_damaged_data_is_not_promised_to_its_last_entry() -> None:
+    """How far it leads shows only when it is extracted, and the others are given up before."""
+    seen, _ = considered(look(a=report("a", holding=Holding.DAMAGED)), "b", "c")
+
+    assert seen.loss.startswith("writes that only b and c held may be lost; the data of a is damaged")
+    assert "kept down to the last entry" not in seen.loss
+
+
 def test_where_every_disk_is_lost_the_newest_snapshot_is_what_is_left() -> None:
     o = look((SNAPSHOT,), gone=NAMES)
 

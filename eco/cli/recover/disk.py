@@ -16,6 +16,7 @@ from eco.core.sight import Known, Sight, Unknown
 from eco.core.steps import Hold
 from eco.core.view import View
 from eco.errors import Corrupt, Unavailable
+from eco.etcd import bolt
 from eco.etcd.datadir import EtcdDirectory
 from eco.etcd.durable import exists, explained
 from eco.etcd.holdings import is_locked
@@ -54,6 +55,8 @@ def told(o: Observation, me: str, path: Path) -> Sight[Report] | None:
             return None
         running = is_locked(path / MEMBER / DATABASE)
         disk, paused = directory.look(running=running), directory.paused
+        if disk.data is Data.PRESENT and not running and (damage := _rot(path / MEMBER / DATABASE)):
+            disk = replace(disk, data=Data.DAMAGED, damage=damage)
     except _UntouchedError:  # it is empty, and an agent would begin a data set there
         return None
     except (Unavailable, Corrupt) as trouble:
@@ -64,6 +67,17 @@ def told(o: Observation, me: str, path: Path) -> Sight[Report] | None:
         return None
     process = Running(0, o.now) if running else Stopped()
     return Known(_report(replace(o, me=me, disk=Known(disk), process=process, intent=Intent(paused=paused)), disk))
+
+
+def _rot(database: Path) -> str:
+    """What is wrong with its pages; "" for nothing. An agent learns that from etcd's end, and none is started here."""
+    with explained(database):
+        try:
+            if exists(database) and database.stat().st_size:
+                bolt.check(database)
+        except Corrupt as fault:
+            return str(fault)
+    return ""
 
 
 def _is_there(path: Path) -> bool:
