@@ -129,7 +129,7 @@ def _awaited(view: View, voter: Voter) -> str:
         own = f"whose volume {voter.volume or 'of then'} is not mounted" if late else "which has not frozen its data"
         return f"{voter.name} (this node, {other_data(view, voter) or own})"
     if report is not None and (other := other_data(view, voter)):
-        return f"{voter.name} ({report.situation}, {other})"
+        return f"{voter.name} ({', '.join(filter(None, (report.situation, other)))})"
     if report is not None and report.situation == "ALIEN":
         return f"{voter.name} (ALIEN: {report.because})"
     if report is not None and view.unswapped(voter):

@@ -315,6 +315,16 @@ async def test_a_database_of_this_machine_that_is_garbage_is_told_before_the_oth
     assert "the data of n1 is damaged" in shown["loss"]
 
 
+async def test_the_disk_of_this_machine_is_awaited_in_a_whole_sentence(eco: Eco, stopped: Path, disk: Path) -> None:
+    (disk / "eco" / "stamp.json").unlink()
+    (segment,) = (disk / "member" / "wal").glob("*.wal")
+    segment.write_bytes(b"garbage" * 9000)
+
+    shown = json.loads((await eco("recover", "--config", stopped, "-o", "json")).stdout)
+
+    assert "awaiting n1 (whose d" in shown["obstacle"]
+
+
 @pytest.mark.usefixtures("disk")
 async def test_the_disk_of_this_machine_is_not_offered_to_be_given_up(eco: Eco, stopped: Path) -> None:
     shown = json.loads((await eco("recover", "--config", stopped, "-o", "json")).stdout)
