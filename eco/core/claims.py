@@ -139,9 +139,8 @@ def _awaited(view: View, voter: Voter) -> str:
         return f"{voter.name} (paused)"
     if report is not None and report.holding is Holding.LATE:
         unread = "it cannot read its data directory, where everything may still be: mend what it names"
-        return (
-            f"{voter.name} ({'its directory is empty, and perhaps not mounted yet' if report.incarnation else unread})"
-        )
+        empty = "its directory is empty, and perhaps not mounted yet"
+        return f"{voter.name} ({empty if report.incarnation else unread})"
     if report is not None:
         loose = f"{report.situation}, its data is not frozen for number {view.next_number}"
         return f"{voter.name} ({UNLISTED if view.presence(voter.name) is None else loose})"

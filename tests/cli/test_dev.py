@@ -310,6 +310,15 @@ def _generation(dev: DevCluster) -> int:
     return told.pop() if len(told) == 1 else 0
 
 
+def test_a_cluster_that_lacks_a_node_is_detached_once_the_others_serve(dev: DevCluster) -> None:
+    dev.do("terminate", dev.healthy()["nodes"][-1]["name"])
+    dev.do("stop")
+
+    assert "2 of 3 wanted nodes are left: `eco dev add` gives another" in dev.run("--detach")
+
+    dev.do("add")
+
+
 def test_a_terminated_node_is_gone_and_another_takes_its_place(dev: DevCluster) -> None:
     before = dev.healthy()
     victim = before["nodes"][-1]["name"]

@@ -2038,4 +2038,32 @@ FOUND = (
         "silent = silent or []",
         "tests/sim/test_copied_disks.py::test_images_await_a_listed_machine_that_may_have_the_volume_of_a_lost_one",
     ),
+    mutant(
+        "found: older spares are awaited behind a damage",
+        "eco/agent/restoring.py",
+        "(spent or extracted.kept_index",
+        "(False or extracted.kept_index",
+        "tests/agent/test_agent_restoring_harms.py::test_no_snapshot_is_awaited_that_is_older_than_one_which_ends_at_the_damage",
+    ),
+    mutant(
+        "found: an unreadable directory is called empty",
+        "eco/core/claims.py",
+        "empty if report.incarnation else unread",
+        "empty if True else unread",
+        "tests/core/test_recovery_traces.py::test_a_directory_that_cannot_be_read_is_not_called_empty",
+    ),
+    mutant(
+        "found: damaged data is promised whole",
+        "eco/orders/prospect.py",
+        "if source.damage:",
+        "if False:",
+        "tests/cli/test_recover_prospect.py::test_damaged_data_is_not_promised_to_its_last_entry",
+    ),
+    mutant(
+        "found: eco recover checks no pages",
+        "eco/cli/recover/disk.py",
+        "bolt.check(database)",
+        "pass",
+        "tests/cli/test_recover.py::test_a_database_of_this_machine_that_is_garbage_is_told_before_the_others_are_given_up",
+    ),
 )

@@ -30,6 +30,12 @@ class Listing(Struct, frozen=True):
     desired: int
     instances: tuple[Instance, ...]
 
+    @property
+    def shortfall(self) -> str:
+        """The sentence that tells of a vacancy; "" where there is none."""
+        left = f"{len(self.instances)} of {self.desired} wanted nodes are left: `eco dev add` gives another"
+        return left if len(self.instances) < self.desired else ""
+
     def without(self, name: str) -> Listing:
         """The group after the cloud took `name`: still wanting as many as before."""
         return replace(self, instances=tuple(each for each in self.instances if each.name != name))

@@ -125,6 +125,8 @@ def detach(home: Home) -> str:
         if _has_begun(home):  # before that a dead supervisor's agents may answer, and my certificate is replaced
             survey = asyncio.run(ask_all(agents(home)))
             healthy, sentence = verdict(survey)
+            if (short := home.listing().shortfall) and sum(each.serving for each in answers(survey)) == len(survey):
+                healthy, sentence = True, short
             if healthy:
                 link = page(home, survey)
                 shown = f"\npage for a browser: {link}" if link else ""
@@ -152,7 +154,7 @@ def await_quorum(home: Home) -> None:
     Raises `EcoError` where nothing runs.
     """
     if not home.running():
-        control.ask(home, control.Order(control.Verb.STATUS))
+        control.ask(home, control.Order(control.Verb.STATUS))  # for its error, unless a supervisor is starting them
     deadline, told = time.monotonic() + BIRTH, False
     while time.monotonic() < deadline:
         survey = asyncio.run(ask_all(agents(home)))

@@ -70,10 +70,7 @@ class Supervisor:
             case _:
                 said = await asyncio.gather(*(self._hurt(keeper, order) for keeper in self._named(order)))
         if order.do is Verb.TERMINATE:
-            listing = self.home.listing()
-            said[-1] += (
-                f"; {len(listing.instances)} of {listing.desired} wanted nodes are left: `eco dev add` gives another"
-            )
+            said[-1] += f"; {self.home.listing().shortfall}"
         for each in said:
             self._tell(each)
         return {"said": "\n".join(said)}
