@@ -16,7 +16,7 @@ from msgspec.structs import replace
 
 from eco.agent import seen
 from eco.agent.claiming import GRACE, Claiming
-from eco.core.model import Data, Id, Instance, Join, Origin, Roster, Stamp
+from eco.core.model import Data, Id, Instance, Join, Origin, Roster, Running, Stamp
 from eco.core.setups import minor
 from eco.core.sight import Known
 from eco.core.steps import (
@@ -46,7 +46,7 @@ from eco.core.steps import (
     WriteRoster,
 )
 from eco.core.view import view_of
-from eco.errors import Bug, Refused, Unavailable
+from eco.errors import Bug, Corrupt, Refused, Unavailable
 from eco.etcd.flags import FirstStart, argv
 from eco.etcd.ids import cluster_id, founder_id
 from eco.etcd.marks import DIES_OF_V2
@@ -211,6 +211,9 @@ class Actor(Struct, frozen=True):
             first = FirstStart(step.join.initial_cluster, token=step.join.token, state="existing")
         else:
             self.world.data.prepare_later_start("start.commit")
+            # Beside an etcd that runs no look reads the log, and etcd would drop what lies behind some damages.
+            if isinstance(o.process, Running) and (damage := self.world.data.look(running=False).damage):
+                raise Corrupt(f"etcd is stopped, and not started again: {damage}")
         command = argv(self.world.binaries, self.world.settings(o.instance), first)
         if stamp != disk.stamp or not disk.stamped:
             self.world.data.stamp("start.stamp", stamp)

@@ -11,7 +11,8 @@ from eco.agent.act import Actor, urls_of_voters
 from eco.core import steps as s
 from eco.core.model import Data, Exit, Origin, Roster, Voter
 from eco.core.sight import Known
-from eco.errors import Bug, Refused, Unavailable
+from eco.errors import Bug, Corrupt, Refused, Unavailable
+from eco.etcd import wal
 from tests.agent.log import write_log
 
 if TYPE_CHECKING:
@@ -230,6 +231,19 @@ async def test_a_restart_is_a_stop_and_a_start_on_the_same_data(site: Site) -> N
 
     assert site.effects == ["child.stop", "child.start"]
     assert a.child.runs
+
+
+async def test_a_restart_starts_nothing_on_a_log_that_was_damaged_while_etcd_ran(site: Site) -> None:
+    """etcd would take zeros for the end of its log, and give the indices behind them to other entries."""
+    await site.alive("a")
+    (a,) = site.nodes.values()
+    (segment,) = wal.segments(a.directory / "member" / "wal")
+    segment.write_bytes(segment.read_bytes().replace(b"\x22\x01x", b"\x22\x01y"))
+
+    with pytest.raises(Corrupt, match="log is damaged"):
+        await act(a, s.Restart("restart"))
+
+    assert not a.child.runs
 
 
 async def test_a_stop_stops(site: Site) -> None:

@@ -5,7 +5,9 @@ from __future__ import annotations
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from eco.etcd import wal
 from tests.e2e.patience import eventually
+from tests.e2e.recovery import QUICK
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
@@ -16,6 +18,7 @@ ALL_IN_TURN = 90
 """Seconds in which three nodes are restarted; a new leader's agent lets twelve pass before it gives a turn."""
 ELECTION = 1.0
 """Seconds that an election takes at least: a shorter gap shows that leadership was handed over."""
+SECTOR = 512
 
 
 def begin_anew(fleet: Fleet, flags: Mapping[str, str]) -> None:
@@ -41,6 +44,28 @@ def test_a_birth_that_a_wrong_flag_spoiled_needs_no_word_but_the_right_flag(new_
 
     fleet.healthy(within=60)
     assert not any((node.data / "eco" / "old").exists() for node in fleet.nodes.values())
+
+
+def test_an_only_voter_whose_log_has_lost_a_sector_is_recovered_and_not_restarted(
+    new_fleet: Callable[..., Fleet],
+) -> None:
+    """Its etcd would drop what lies behind, and whoever is sent that log would lack writes that the database has."""
+    fleet = new_fleet("a", extra=QUICK)
+    a, keys = fleet["a"], [f"key/{number:02}" for number in range(20)]
+    fleet.start()
+    fleet.healthy(within=30)
+    for key in keys:
+        a.etcd.put(key, "v" * SECTOR)
+    (segment,) = wal.segments(a.data / "member" / "wal")
+    with segment.open("r+b") as log:
+        log.seek(log.read(1 << 20).index(b"key/10") // SECTOR * SECTOR)
+        log.write(bytes(SECTOR))
+
+    begin_anew(fleet, {"max-txn-ops": "256"})
+
+    eventually(lambda: fleet.founded()[1:], ALL_IN_TURN, "the next generation is founded", explain=fleet.picture)
+    fleet.healthy(within=30)
+    assert sorted(a.etcd.everything("key/")) == keys
 
 
 def test_a_changed_flag_restarts_one_etcd_after_another_and_the_leaders_last(trio: Fleet) -> None:
