@@ -63,12 +63,13 @@ async def leashed(argv: Sequence[str], *, place: Path, log: Path, bulk: str = ""
 
 def end(code: int, log: Path) -> tuple[Exit, str]:
     """How it ended by itself, and a clause about it. Raises `Unavailable` for what is no fault of its data:
-    that it was killed, could not be run, or lacked what the machine has to give."""
+    that it or its leash was killed, that it could not be run, or lacked what the machine has to give."""
     with explained(log), log.open("rb") as file:
         file.seek(max(0, file.seek(0, os.SEEK_END) - _LAST_WORDS))
         last = file.read()
-    exit_, words = judge(_SIGNALLED - code if code > _SIGNALLED else code, last)
-    if code == leash.NOT_RUN or code > _SIGNALLED or _MACHINE.search(words):
+    status = _SIGNALLED - code if code > _SIGNALLED else code
+    exit_, words = judge(status, last)
+    if code == leash.NOT_RUN or status < 0 or _MACHINE.search(words):
         raise Unavailable(words)
     return exit_, words
 

@@ -27,7 +27,7 @@ from eco.snapshots import Archive
 from eco.testing import MemoryStore
 from tests.etcd.servers import Server, founders, serving
 from tests.etcd.stored import Stored, garble, rot
-from tests.etcd.test_extract import DEADLY, UNWRITTEN, appended
+from tests.etcd.test_extract import DEADLY, UNWRITTEN, appended, script
 from tests.support import wait_until
 
 if TYPE_CHECKING:
@@ -262,6 +262,28 @@ async def test_a_log_whose_database_is_lost_is_kept_up_to_an_entry_that_etcd_die
 
     assert (restored.revision, restored.index) == (revision, deadly - 1)
     assert f"entries {deadly} to {deadly} are dropped" in restored.dropped
+
+
+@pytest.mark.parametrize("signal", ["KILL", "TERM"])
+async def test_no_snapshot_is_given_up_because_the_leash_of_its_trial_was_killed(
+    etcd_binaries: Binaries, addresses: Addresses, tmp_path: Path, signal: str
+) -> None:
+    """The leash has etcd in its command line: `pkill -f etcd` ends it."""
+    (server,), client = founders(etcd_binaries.etcd, addresses.several(1), tmp_path), EtcdClient()
+    archive = Archive(MemoryStore(), "k")
+    async with serving([server], client):
+        snapshot = await backed_up(server, client, archive)
+    program = f'case "$*" in */control*) exec {etcd_binaries.etcd} "$@";; esac; kill -{signal} $PPID'
+    tools = EtcdTools(replace(etcd_binaries, etcd=script(tmp_path / "killer", program)), 1000)
+    data, side = claimed(server)
+    worker = Restoring(data, archive, tools, now, lambda: None)
+
+    await worker.begin(Job(replace(side, source=snapshot.key), snapshot, "a", server.at.peer_url, wary=True))
+    await wait_until(lambda: not worker.work.busy, 60, "it has ended")
+    data.close()
+
+    assert worker.work.hopeless == {}
+    assert f"killed by SIG{signal}" in worker.work.failed
 
 
 def over(worker: Restoring, stages: set[str]) -> bool:
