@@ -37,6 +37,7 @@ from eco.etcd.flags import SIGNATURE
 from eco.etcd.log import Log
 from eco.etcd.marks import DIES_OF_V2, leave_v2_behind
 from eco.etcd.pids import find, find_started, is_running, lives, names, start_time
+from eco.etcd.rewriting import sweep
 from eco.formats import dump, parse
 
 if TYPE_CHECKING:
@@ -135,6 +136,7 @@ class EtcdProcess:
             raise Bug(f"etcd was to be started with words that do not name {self._data}: nobody could adopt it")
         lock = self._hold()
         await self._readable(setup)
+        sweep(self._data)
         self._served = self._asked = self._adopted = False
         since = clock.now()
         try:

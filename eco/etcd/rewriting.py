@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import os
+from contextlib import suppress
 from typing import TYPE_CHECKING, BinaryIO
 
 from eco.core.model import DATABASE, MEMBER
@@ -26,7 +27,7 @@ PORTION = 4 << 20
 async def rewrite(binaries: Binaries, data: Path) -> None:
     """Rewrite the database of a data directory on which no etcd works.
 
-    Killed at any moment, it leaves the old one, and a file that etcd removes at its next start. Raises `Unavailable`.
+    Killed at any moment, it leaves the old one, and a file for `sweep`. Raises `Unavailable`.
     """
     tool = binaries.etcdutl or binaries.etcdctl
     if tool is None:
@@ -44,6 +45,13 @@ async def rewrite(binaries: Binaries, data: Path) -> None:
         await asyncio.to_thread(Durable().settle, "rewrite", database.parent)
         while await asyncio.to_thread(_shortened, old):
             pass
+
+
+def sweep(data: Path) -> None:
+    """Before a start, remove what a rewriting has left that was killed or ran out of space: etcd 3.7 does not."""
+    with suppress(OSError):  # what is wrong with the disk, etcd will say
+        for left in data.glob(NEW):
+            left.unlink()
 
 
 def _shortened(old: BinaryIO) -> bool:

@@ -219,6 +219,21 @@ async def test_a_later_start_that_finds_no_data_begins_no_cluster(node: Node, ea
     assert not (node.data / "member" / "wal").exists()
 
 
+async def test_what_a_defragmentation_has_left_is_gone_after_a_start(node: Node, each_etcd: Binaries) -> None:
+    """One that ran out of space has left all that was free."""
+    node.binaries, left = each_etcd, node.data / "member" / "snap" / "db.tmp.123"
+    child = node.child()
+    await node.start(child)
+    await node.serving()
+    await child.stop(10)
+    left.write_bytes(bytes(4096))
+
+    await node.start(child)
+
+    await node.serving()
+    assert not left.exists()
+
+
 async def test_starts_behind_a_partition_are_not_held_against_one_that_fails_otherwise(node: Node) -> None:
     """Else a joiner that was long cut off would give up at its first mishap."""
     child = node.child()
