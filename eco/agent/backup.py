@@ -72,6 +72,7 @@ FIRST_PAUSE, LONGEST_PAUSE = 2.0, 300.0
 """Seconds between attempts that fail."""
 AGAIN = 2.0
 """Seconds between two tries of the final snapshot."""
+_EXCHANGED = "the data directory holds other data than etcd has worked on"
 TIRED = 3
 """Failures in a row after which another node takes over."""
 RESTED, TURNS = 3600.0, 10
@@ -407,7 +408,7 @@ class Backups:
         if view.unshared:
             raise Refused("the store has nothing of this cluster: is it mounted?")
         if view.covered:
-            raise Refused("the data directory holds other data than etcd has worked on")
+            raise Refused(_EXCHANGED)
         while self.world.now() + AGAIN < end:
             try:
                 return await self._final(o, member)
@@ -418,11 +419,12 @@ class Backups:
 
     async def _final(self, o: Observation, member: Path) -> str:
         """What is new goes first; only then is there time to doubt a snapshot that was there before."""
-        left, view, taken = await _at_rest(member / DATABASE), view_of(o), self._taken
+        view, taken = view_of(o), self._taken
+        left = await _at_rest(member / DATABASE, view)
         applied = left.head.consistent_index
         said = await self._left(view, left, applied)
         if whole := await self._whole_log():
-            left = await _at_rest(whole)
+            left = await _at_rest(whole, view)
             said = await self._left(view, left, applied)
         newest = self._newest(view)
         if newest is not None and self._taken == taken and await self._has_rotted(newest, LAST_DOUBT):
@@ -608,14 +610,17 @@ class _AtRest(NamedTuple):
     size: int
 
 
-async def _at_rest(database: Path) -> _AtRest:
-    """Raises `Unavailable`, `Corrupt`."""
+async def _at_rest(database: Path, view: View) -> _AtRest:
+    """What the etcd of `view` has left. Raises `Unavailable`, `Corrupt`; `Refused` where it was exchanged since."""
     from eco.etcd import bolt  # noqa: PLC0415 - the start of etcd does not wait for it
 
     try:
-        return await asyncio.to_thread(lambda: _AtRest(database, bolt.read(database), database.stat().st_size))
+        left = await asyncio.to_thread(lambda: _AtRest(database, bolt.read(database), database.stat().st_size))
     except OSError as fault:
         raise Unavailable(f"the database cannot be read: {fault.strerror}") from fault
+    if view.mine is not None and bolt.is_foreign(left.head, view.mine.mine.member_id):
+        raise Refused(_EXCHANGED)
+    return left
 
 
 def _status(view: View) -> MemberStatus:

@@ -43,11 +43,12 @@ HOURLY, A_DAY = Schedule(HOUR), Retention()
 BEGAN = datetime(2026, 11, 21, 12, tzinfo=UTC).timestamp()
 
 
-def database(index: int) -> bytes:
+def database(index: int, *members: int) -> bytes:
     """A database that has applied so many entries."""
     file = File()
     key = file.put_leaf([(revision(index), b"")])
-    file.put_root({b"key": elsewhere(key), b"meta": inline(facts(index)), b"members": inline(), b"alarm": inline()})
+    listed = inline([(b"%x" % member, b'{"id": %d}' % member) for member in members])
+    file.put_root({b"key": elsewhere(key), b"meta": inline(facts(index)), b"members": listed, b"alarm": inline()})
     return file.raw()
 
 
@@ -783,6 +784,18 @@ async def test_the_final_one_holds_what_etcd_left_behind_and_what_its_log_alone_
 
     assert await stage.taken() == [41, 77, 80]
     assert said.startswith("snapshots/00000002/")
+
+
+async def test_no_final_one_is_of_data_that_has_taken_the_place_of_etcds_while_it_stopped(stage: Stage) -> None:
+    """As the newest of this generation it would be recovered from."""
+    await stage.turn()
+    o, member = stage.look(), left(stage, 77, 77)
+    write(member / "snap" / "db", database(77, 0xBAD))
+
+    with pytest.raises(Refused, match="other data than etcd has worked on"):
+        await stage.backups.final(o, member)
+
+    assert await stage.taken() == [41]
 
 
 async def test_a_final_one_that_holds_nothing_new_is_left_out(stage: Stage) -> None:
