@@ -2066,4 +2066,32 @@ FOUND = (
         "pass",
         "tests/cli/test_recover.py::test_a_database_of_this_machine_that_is_garbage_is_told_before_the_others_are_given_up",
     ),
+    mutant(
+        "found: a restart reads no log",
+        "eco/agent/act.py",
+        "if isinstance(o.process, Running) and (damage",
+        "if False and (damage",
+        "tests/agent/test_agent_act.py::test_a_restart_starts_nothing_on_a_log_that_was_damaged_while_etcd_ran",
+    ),
+    mutant(
+        "found: a killed leash condemns the data",
+        "eco/etcd/leashed.py",
+        "status < 0",
+        "code > _SIGNALLED",
+        "tests/agent/test_agent_restoring_for_real.py::test_no_snapshot_is_given_up_because_the_leash_of_its_trial_was_killed",
+    ),
+    mutant(
+        "found: no sweep before a start",
+        "eco/etcd/process.py",
+        "sweep(self._data)",
+        "pass",
+        "tests/etcd/test_process.py::test_what_a_defragmentation_has_left_is_gone_after_a_start",
+    ),
+    mutant(
+        "found: a final snapshot of foreign data",
+        "eco/agent/backup.py",
+        "if view.mine is not None and bolt.is_foreign",
+        "if False and bolt.is_foreign",
+        "tests/agent/test_agent_backup.py::test_no_final_one_is_of_data_that_has_taken_the_place_of_etcds_while_it_stopped",
+    ),
 )
