@@ -30,6 +30,7 @@ _REAPED = 10.0
 _LAST_WORDS = 4 << 20
 """Bytes. Go says what it dies of first, and then the stack of every goroutine: 54 KB of an etcd that is idle."""
 _SIGNALLED = 128
+_ERROR = re.compile(r"^Error: (.*)", re.MULTILINE)
 _MACHINE = re.compile(
     r"""out\ of\ memory | cannot\ (allocate|reserve)\b.*\bmemory | failed\ to\ reserve\ page\ summary\ memory
     | newosproc | netpollinit | too\ many\ open\ files | resource\ temporarily\ unavailable""",
@@ -64,14 +65,24 @@ async def leashed(argv: Sequence[str], *, place: Path, log: Path, bulk: str = ""
 def end(code: int, log: Path) -> tuple[Exit, str]:
     """How it ended by itself, and a clause about it. Raises `Unavailable` for what is no fault of its data:
     that it or its leash was killed, that it could not be run, or lacked what the machine has to give."""
-    with explained(log), log.open("rb") as file:
-        file.seek(max(0, file.seek(0, os.SEEK_END) - _LAST_WORDS))
-        last = file.read()
     status = _SIGNALLED - code if code > _SIGNALLED else code
-    exit_, words = judge(status, last)
+    exit_, words = judge(status, _last_words(log))
     if code == leash.NOT_RUN or status < 0 or _MACHINE.search(words):
         raise Unavailable(words)
     return exit_, words
+
+
+def failure(code: int, log: Path) -> str:
+    """Why etcdutl has failed: it says that last, behind what it has logged. Raises `Unavailable` as `end` does."""
+    _, words = end(code, log)
+    errors: list[str] = _ERROR.findall(_last_words(log).decode(errors="replace"))
+    return errors[-1] if errors else words
+
+
+def _last_words(log: Path) -> bytes:
+    with explained(log), log.open("rb") as file:
+        file.seek(max(0, file.seek(0, os.SEEK_END) - _LAST_WORDS))
+        return file.read()
 
 
 async def _gone(process: Process) -> None:

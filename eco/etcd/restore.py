@@ -25,7 +25,7 @@ from eco.errors import Corrupt, Unavailable
 from eco.etcd import bolt, grafting, ids, wal
 from eco.etcd.copies import LONG, copy, in_thread
 from eco.etcd.durable import Durable, explained, flush
-from eco.etcd.leashed import end, leashed
+from eco.etcd.leashed import failure, leashed
 from eco.together import together
 
 if TYPE_CHECKING:
@@ -172,9 +172,7 @@ class _Order(Struct, frozen=True):
             bump = ()
             code = await self.ran(*identity)
         if code:
-            _, said = end(code, self.log)
-            lines = [line.removeprefix("Error: ") for line in self.text().splitlines() if line.startswith("Error: ")]
-            raise Unavailable(f"{self.tool} cannot restore into {self.into}: {lines[-1] if lines else said}")
+            raise Unavailable(f"{self.tool} cannot restore into {self.into}: {failure(code, self.log)}")
         return bool(bump)
 
     async def ran(self, *flags: str) -> int:

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, BinaryIO
 from eco.core.model import DATABASE, MEMBER
 from eco.errors import Unavailable
 from eco.etcd.durable import Durable, explained
-from eco.etcd.leashed import end, leashed
+from eco.etcd.leashed import failure, leashed
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -39,8 +39,7 @@ async def rewrite(binaries: Binaries, data: Path) -> None:
         async with leashed((str(tool), "defrag", f"--data-dir={data}"), place=data, log=log, bulk=NEW) as process:
             code = await process.wait()
         if code:
-            _, words = end(code, log)
-            raise Unavailable(f"{tool} cannot rewrite the database: {words}")
+            raise Unavailable(f"{tool} cannot rewrite the database: {failure(code, log)}")
         # The tool does not sync its rename: after a power cut the old file could be the database again.
         await asyncio.to_thread(Durable().settle, "rewrite", database.parent)
         while await asyncio.to_thread(_shortened, old):

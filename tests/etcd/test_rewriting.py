@@ -6,6 +6,7 @@ from __future__ import annotations
 
 import asyncio
 import os
+import shutil
 import sys
 from typing import TYPE_CHECKING
 
@@ -16,6 +17,7 @@ from eco.etcd.client import EtcdClient
 from eco.etcd.leashed import leashed
 from eco.etcd.rewriting import rewrite
 from tests.etcd.servers import Server, serving
+from tests.small_disks import needs_mount, small_disk
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -23,6 +25,8 @@ if TYPE_CHECKING:
     from eco.etcd.install import Binaries
     from tests.support import Addresses
 
+ROOM = 20 << 10
+"""Bytes in which the tool's log and an empty database fit, and no more."""
 WRITES_UNTIL_HALTED = """
 import os, signal
 signal.pthread_sigmask(signal.SIG_BLOCK, {signal.SIGCONT})  # so that one that comes early is not missed
@@ -67,3 +71,16 @@ async def test_a_database_that_cannot_be_rewritten_stays(
     with pytest.raises(Unavailable, match="cannot rewrite"):
         await rewrite(etcd_binaries, tmp_path / "a")
     assert database.read_bytes() == damaged
+
+
+@needs_mount
+async def test_one_that_runs_out_of_space_says_so(database: Path, etcd_binaries: Binaries, tmp_path: Path) -> None:
+    """The tool says it behind all that it has logged."""
+    with small_disk(disk := tmp_path / "small", "32m"):
+        shutil.copytree(database.parent, disk / "member" / "snap")
+        for directory in ("eco", "member/wal"):
+            (disk / directory).mkdir()
+        (disk / "ballast").write_bytes(bytes(shutil.disk_usage(disk).free - ROOM))
+
+        with pytest.raises(Unavailable, match=r"the database: Failed to defragment .*no space left on device"):
+            await rewrite(etcd_binaries, disk)
