@@ -39,6 +39,7 @@ async def rewrite(binaries: Binaries, data: Path) -> None:
         async with leashed((str(tool), "defrag", f"--data-dir={data}"), place=data, log=log, bulk=NEW) as process:
             code = await process.wait()
         if code:
+            sweep(data)
             raise Unavailable(f"{tool} cannot rewrite the database: {failure(code, log)}")
         # The tool does not sync its rename: after a power cut the old file could be the database again.
         await asyncio.to_thread(Durable().settle, "rewrite", database.parent)
@@ -47,7 +48,7 @@ async def rewrite(binaries: Binaries, data: Path) -> None:
 
 
 def sweep(data: Path) -> None:
-    """Before a start, remove what a rewriting has left that was killed or ran out of space: etcd 3.7 does not."""
+    """Remove what a rewriting has left that was killed or ran out of space: etcd 3.7 does not, when it starts."""
     with suppress(OSError):  # what is wrong with the disk, etcd will say
         for left in data.glob(NEW):
             left.unlink()

@@ -85,6 +85,8 @@ class Judge:
         self.acknowledged = 0
         self.stored: dict[str, Stored] = {}
         self._uploaded: dict[str, bytes] = {}
+        self._ordered: set[int] = set()
+        """The numbers for which a person has ordered a recovery."""
         self._served: Entry | None = None
         """The log that served when the judge looked last."""
         self._copies: set[Files] = set()
@@ -205,10 +207,9 @@ class Judge:
             return
         began = max(self._stage.healed, cluster.led_since, machine.disturbed)
         steady = self._stage.loop.time() - began > STEADY
-        # Where no read comes back in time, a quorum of members that have moved cannot be told from none.
-        unseen = (
-            step == "Freeze" and self._stage.network.slow and not all(map(cluster.at_home, cluster.running.values()))
-        )
+        # Where no read comes back in time a quorum cannot be told from none: an order or new addresses decide then.
+        cause = self._ordered - self.charters.keys() or not all(map(cluster.at_home, cluster.running.values()))
+        unseen = step == "Freeze" and self._stage.network.slow and cause
         if steady and not unseen:
             self.violated(f"I9: {machine.name} stops an etcd that takes part in a quorum, to {step}")
 
@@ -297,6 +298,8 @@ class Judge:
         elif where.startswith("rosters/") and not where.endswith(".confirmed.json"):
             roster = parse(Roster, data, where)
             self.rosters.setdefault(roster.generation, []).append(roster)
+        elif where.startswith("orders/"):
+            self._ordered.add(int(where.split("/")[1]))
         elif naming.is_data(where):
             self._uploaded[where] = data
         elif naming.is_manifest(where):

@@ -15,7 +15,7 @@ import pytest
 from eco.errors import Unavailable
 from eco.etcd.client import EtcdClient
 from eco.etcd.leashed import leashed
-from eco.etcd.rewriting import rewrite
+from eco.etcd.rewriting import NEW, rewrite
 from tests.etcd.servers import Server, serving
 from tests.small_disks import needs_mount, small_disk
 
@@ -84,3 +84,4 @@ async def test_one_that_runs_out_of_space_says_so(database: Path, etcd_binaries:
 
         with pytest.raises(Unavailable, match=r"the database: Failed to defragment .*no space left on device"):
             await rewrite(etcd_binaries, disk)
+        assert list(disk.glob(NEW)) == []
