@@ -70,6 +70,7 @@ _SIZE = (1 << 56) - 1
 _TOP = (0x00, 0x87, 0x86, 0x85, 0x84, 0x83, 0x82, 0x81)
 """The top byte of a length, by the length modulo 8."""
 _SECTOR = 512
+_ZEROS = bytes(_SECTOR)
 _CHUNK = 1 << 20
 _GLIMPSE = 1 << 14
 """Bytes that are read at a time where records are looked for."""
@@ -138,8 +139,9 @@ def read(directory: Path, *, whole: bool = True) -> Log:
     The whole log is read and every checksum compared: some 5 microseconds a record. Without
     `whole`, all frames of the last segment are walked, but only its first and last records are
     compared: enough to know whose log it is and where it ends before etcd is started on it, which
-    compares all, and ends over a checksum. A record whose head does not fit its frame etcd takes for
-    a cut instead, and drops all behind it (wal/repair.go), so that is looked at here.
+    compares all, and ends over a checksum. It takes for a cut instead, and drops all behind it
+    (wal/repair.go), a record whose head does not fit its frame, and a wrong checksum of one that has
+    zeros in a sector (`isTornEntry` in wal/decoder.go); so these are looked at here.
     """
     paths, damage = _segments(directory)
     reading = _Reading()
@@ -387,7 +389,7 @@ class _Reading:
                 self.take(islice(frames, _HEAD_OF_SEGMENT))
                 tail: deque[_Frame] = deque(maxlen=_GLANCE)
                 for frame in frames:
-                    if not _fits(frame):
+                    if not _fits(frame) or (_has_zeros(frame) and not _follows(tail[-1] if tail else self.last, frame)):
                         return False
                     tail.append(frame)
             if len(tail) == _GLANCE:
@@ -536,6 +538,18 @@ def _fits(frame: _Frame) -> bool:
     except IndexError:
         return False
     return buffer[at] == _DATA_TAG and data + size == end
+
+
+def _has_zeros(frame: _Frame) -> bool:
+    """Tell quickly whether the share of any sector may be all zero, of a record that fits."""
+    _, buffer, start, end = frame
+    return not buffer[end - 1] or (end - start > _SECTOR and buffer.find(_ZEROS, start, end) >= 0)
+
+
+def _follows(before: _Frame | None, frame: _Frame) -> bool:
+    """Tell whether a record's checksum rolls on from that of the one before. Raises `_Broken`."""
+    _, crc, data = _unpacked(*frame)
+    return before is not None and crc == extend(_unpacked(*before)[1], data)
 
 
 def _numbers(message: bytes, count: int) -> tuple[int, ...]:

@@ -93,3 +93,23 @@ def test_a_follower_whose_disk_has_lied_elects_nobody_who_lacks_what_it_has_lost
     throughout(lambda: not behind.is_serving() and not lying.is_serving(), 15, "they await who has everything")
     trio.start()
     trio.healthy(within=60)
+
+
+def test_a_voter_that_has_lost_a_sector_inside_a_value_elects_nobody_who_lacks_what_came_behind(trio: Fleet) -> None:
+    """Every frame of its log is in its place. Its etcd would take that record for a torn one, and drop the rest."""
+    harmed, behind = trio.followers()
+    behind.kill_both(stay_down=True)
+    keys = [f"key/{number:02}" for number in range(30)]
+    for key in keys:
+        harmed.etcd.put(key, "v" * 2000)
+    power_off(trio.nodes.values())
+    with wal.segments(harmed.data / "member" / "wal")[-1].open("r+b") as log:
+        log.seek((log.read().index(b"key/00") // 512 + 2) * 512)
+        log.write(bytes(512))
+
+    trio.start(harmed.name, behind.name)
+
+    throughout(lambda: not behind.is_serving() and not harmed.is_serving(), 10, "they await who has everything")
+    trio.start()
+    trio.healthy(within=60)
+    assert sorted(behind.etcd.everything("key/")) == keys

@@ -339,6 +339,29 @@ def test_a_glance_sees_what_etcd_would_take_for_the_end(tmp_path: Path) -> None:
     assert log.last_index < writer.index
 
 
+@pytest.mark.parametrize(
+    ("value", "harm"),
+    [(b"x" * 2000, bytes(512)), (b"x" * 1000 + bytes(1024) + b"x", b"y"), (b"x" * 900 + bytes(100), b"y")],
+    ids=["a lost sector", "a flip beside zeros", "a flip before last zeros"],
+)
+def test_a_glance_sees_a_wrong_checksum_that_etcd_would_take_for_a_torn_write(
+    value: bytes, harm: bytes, tmp_path: Path
+) -> None:
+    """It does so wherever the record's share of a sector is zeros, however much was written behind it."""
+    writer = Writer()
+    for index in range(1, 101):
+        writer.entry(2, index, value)
+        writer.state(2, 0xA, index)
+    (path,) = writer.save(tmp_path).iterdir()
+    assert agreed(tmp_path).damage == ""
+
+    with path.open("r+b") as file:
+        file.seek(512)
+        file.write(harm)
+
+    assert "a hole" in agreed(tmp_path).damage
+
+
 # ------------------------------------------------------------------ hostile bytes
 
 HASTY = settings(max_examples=100, deadline=None, suppress_health_check=[HealthCheck.function_scoped_fixture])
