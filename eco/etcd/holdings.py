@@ -18,13 +18,14 @@ from typing import TYPE_CHECKING
 from msgspec import Struct, field
 from msgspec.structs import replace
 
+from eco import clock
 from eco.core.model import DATABASE, Data
 from eco.errors import Corrupt, Unavailable
 from eco.etcd import bolt, salvage, wal
 from eco.etcd.durable import exists, explained, is_dir
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping
+    from collections.abc import Callable, Mapping
     from pathlib import Path
 
     from eco.core.model import Id
@@ -34,6 +35,9 @@ _logger = logging.getLogger(__name__)
 SENT = ".snap.db"
 """How the name of a database ends that a leader has sent, until it is put in its place."""
 
+_TRUSTED = 30.0
+"""Seconds for which a log that etcd could be started on is taken to be as sound as it was: rot changes neither size nor
+date of a file. Reading it can take one."""
 _YOUNGEST_DATABASE = 1 << 20
 _AT_FIRST = re.compile(r"snap/(db|tmp\d+)|wal/(0{16}-0{16}\.wal|[01]\.tmp)")
 """The files that etcd makes before it has any entry, and what has come so far of a leader's database."""
@@ -54,10 +58,11 @@ class Findings(Struct, frozen=True):
 
 
 class Holdings:
-    """What lies at `path`; read again when its files have changed."""
+    """What lies at `path`; read again when its files have changed, or may have rotted before a start."""
 
-    def __init__(self, path: Path) -> None:
+    def __init__(self, path: Path, now: Callable[[], float] = clock.now) -> None:
         self._path = path
+        self._now, self._read_at = now, now()
         self._database = path / DATABASE
         self._read = self._found = Findings()
         """What the log says alone, which takes seconds to read; and held against the database."""
@@ -111,8 +116,11 @@ class Holdings:
                 return Data.ABSENT, self._found
             files = (*segments, *([self._database] if exists(self._database) else []))
             state = (whole, *map(version, files))
+            if not (whole or self._found.log.damage) and self._now() - self._read_at > _TRUSTED:
+                self.forget()
             if state != self._read.state:
                 self._read = Findings(state, wal.read(directory, whole=whole))
+                self._read_at = self._now()
             if state != self._found.state:
                 self._found = self._judged(state, self._read.log)
                 self._found = self._with_sent(self._found) if whole else self._found

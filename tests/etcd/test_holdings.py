@@ -1,14 +1,16 @@
 from __future__ import annotations
 
+import os
 from typing import TYPE_CHECKING
 
 import pytest
 
-from eco.core.model import DATABASE
+from eco.core.model import DATABASE, Data
 from eco.etcd.client import EtcdClient
 from eco.etcd.datadir import EtcdDirectory
 from eco.etcd.holdings import Holdings
 from eco.etcd.tail import nested
+from tests.agent.log import write_log
 from tests.etcd.servers import Server, founders, serving, until
 from tests.etcd.test_client import accepted
 from tests.etcd.test_wal import ENTRY, Writer, fields
@@ -116,3 +118,19 @@ def test_a_log_tells_of_its_changes_beside_a_database_that_cannot_be_read(tmp_pa
     (tmp_path / DATABASE).write_bytes(b"garbage" * 4096)
 
     assert removals(tmp_path) == [False, True]
+
+
+def test_a_log_that_rots_while_it_waits_for_its_start_is_read_again(tmp_path: Path) -> None:
+    """During a pause, say. Its file has the size and the date that it had."""
+    moments = [0.0]
+    holdings = Holdings(tmp_path, now=lambda: moments[-1])
+    write_log(tmp_path / "wal", "a1", "c1")
+    assert holdings.look(running=False, whole=False)[0] is Data.PRESENT
+
+    (segment,) = (tmp_path / "wal").iterdir()
+    before = segment.stat()
+    segment.write_bytes(segment.read_bytes().replace(b"\x22\x01x", b"\x22\x01y"))
+    os.utime(segment, ns=(before.st_atime_ns, before.st_mtime_ns))
+    moments.append(60.0)
+
+    assert holdings.look(running=False, whole=False)[0] is Data.DAMAGED
