@@ -2094,4 +2094,18 @@ FOUND = (
         "if False and bolt.is_foreign",
         "tests/agent/test_agent_backup.py::test_no_final_one_is_of_data_that_has_taken_the_place_of_etcds_while_it_stopped",
     ),
+    mutant(
+        "found: a glance leaves zeros in a value to etcd",
+        "eco/etcd/wal.py",
+        "(_has_zeros(frame) and not",
+        "(False and not",
+        "tests/etcd/test_wal.py::test_a_glance_sees_a_wrong_checksum_that_etcd_would_take_for_a_torn_write",
+    ),
+    mutant(
+        "found: a reading of the log stands for ever",
+        "eco/etcd/holdings.py",
+        "self._read_at > _TRUSTED",
+        "self._read_at > 1e9",
+        "tests/etcd/test_holdings.py::test_a_log_that_rots_while_it_waits_for_its_start_is_read_again",
+    ),
 )
