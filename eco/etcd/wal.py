@@ -141,7 +141,8 @@ def read(directory: Path, *, whole: bool = True) -> Log:
     compared: enough to know whose log it is and where it ends before etcd is started on it, which
     compares all, and ends over a checksum. It takes for a cut instead, and drops all behind it
     (wal/repair.go), a record whose head does not fit its frame, and a wrong checksum of one that has
-    zeros in a sector (`isTornEntry` in wal/decoder.go); so these are looked at here.
+    zeros in a sector (`isTornEntry` in wal/decoder.go); so these are looked at here, and
+    the types, which no checksum covers.
     """
     paths, damage = _segments(directory)
     reading = _Reading()
@@ -525,7 +526,7 @@ def _unpacked(offset: int, buffer: bytes, start: int, end: int) -> tuple[int, in
 
 
 def _fits(frame: _Frame) -> bool:
-    """Tell whether a record's head and the length of its data fit its frame."""
+    """Tell whether a record's head and the length of its data fit its frame, and its data fit its type."""
     _, buffer, start, end = frame
     head = _HEAD.match(buffer, start, end)
     if head is None:
@@ -537,7 +538,8 @@ def _fits(frame: _Frame) -> bool:
         size, data = _varint(buffer, at + 1)
     except IndexError:
         return False
-    return buffer[at] == _DATA_TAG and data + size == end
+    mistyped = _MISTYPED.get(buffer[start + 1])
+    return buffer[at] == _DATA_TAG and data + size == end and not (mistyped and mistyped.match(buffer, data, end))
 
 
 def _has_zeros(frame: _Frame) -> bool:

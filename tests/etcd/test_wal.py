@@ -362,6 +362,22 @@ def test_a_glance_sees_a_wrong_checksum_that_etcd_would_take_for_a_torn_write(
     assert "a hole" in agreed(tmp_path).damage
 
 
+def test_a_glance_sees_an_entry_that_passes_for_a_state(tmp_path: Path) -> None:
+    """etcd would keep in its place the entry that it had replaced, which was never committed, and apply that."""
+    writer = Writer()
+    writer.entry(2, 1, b"never committed")
+    at = len(writer.segments[-1])
+    for index in range(1, 101):
+        writer.entry(3, index)
+    (path,) = writer.save(tmp_path).iterdir()
+
+    with path.open("r+b") as file:
+        file.seek(at + 9)
+        file.write(bytes([STATE]))
+
+    assert "of another type" in agreed(tmp_path).damage
+
+
 # ------------------------------------------------------------------ hostile bytes
 
 HASTY = settings(max_examples=100, deadline=None, suppress_health_check=[HealthCheck.function_scoped_fixture])
