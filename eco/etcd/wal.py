@@ -368,6 +368,8 @@ class _Reading:
             try:
                 with path.open("rb") as file:
                     self.take(_frames(file))
+                    if self.last is None and file.tell():  # its head is synced before it is named (`cut` in wal.go)
+                        raise _Broken("a hole at byte 0")  # noqa: TRY301 - as whatever else ends the reading
             except _Broken as broken:
                 self.torn = broken.torn and path == paths[-1]
                 self.damage = "" if self.torn else f"the write-ahead log is damaged: {broken} in {path.name}"

@@ -378,6 +378,17 @@ def test_a_glance_sees_an_entry_that_passes_for_a_state(tmp_path: Path) -> None:
     assert "of another type" in agreed(tmp_path).damage
 
 
+@pytest.mark.parametrize("lost", [1, 512, 4096])
+def test_a_last_segment_that_begins_with_zeros_is_damage(lost: int, tmp_path: Path) -> None:
+    """Its head was on the disk before it got its name. etcd would take it for empty, and wipe it."""
+    path = three_segments(tmp_path)[-1]
+
+    with path.open("r+b") as file:
+        file.write(bytes(lost))
+
+    assert "a hole at byte 0" in agreed(tmp_path).damage
+
+
 # ------------------------------------------------------------------ hostile bytes
 
 HASTY = settings(max_examples=100, deadline=None, suppress_health_check=[HealthCheck.function_scoped_fixture])
