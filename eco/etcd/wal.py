@@ -142,13 +142,17 @@ def read(directory: Path, *, whole: bool = True) -> Log:
     compares all, and ends over a checksum. It takes for a cut instead, and drops all behind it
     (wal/repair.go), a record whose head does not fit its frame, and a wrong checksum of one that has
     zeros in a sector (`isTornEntry` in wal/decoder.go); so these are looked at here, and
-    the types, which no checksum covers.
+    the types, which no checksum covers. Where the last segment is torn, that one is read whole.
     """
     paths, damage = _segments(directory)
     reading = _Reading()
     if paths and (whole or damage or not reading.glance(paths[-1])):
         reading = _Reading()
-        reading.whole(paths)
+        if not (whole or damage):
+            reading.whole(paths[-1:])
+        if not (reading.torn and reading.entry):
+            reading = _Reading()
+            reading.whole(paths)
     return _judged(reading, damage)
 
 

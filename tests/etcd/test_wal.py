@@ -389,6 +389,20 @@ def test_a_last_segment_that_begins_with_zeros_is_damage(lost: int, tmp_path: Pa
     assert "a hole at byte 0" in agreed(tmp_path).damage
 
 
+def test_a_glance_at_a_torn_log_reads_its_last_segment_alone(tmp_path: Path) -> None:
+    """All of them can take a quarter of a minute: before the start, and again and again while that is awaited."""
+    first, _, last = three_segments(tmp_path)
+    offset, _ = list(frames(last.read_bytes()))[-1]
+    os.truncate(last, offset + 11)
+    whole = agreed(tmp_path)
+
+    first.unlink()
+    first.mkdir()
+
+    assert whole.torn
+    assert wal.read(tmp_path, whole=False) == whole
+
+
 # ------------------------------------------------------------------ hostile bytes
 
 HASTY = settings(max_examples=100, deadline=None, suppress_health_check=[HealthCheck.function_scoped_fixture])
