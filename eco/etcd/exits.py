@@ -49,6 +49,8 @@ _DAMAGED = re.compile(
     | failed\ to\ restore\ mvcc\ store""",
     re.VERBOSE | re.IGNORECASE,
 )
+_AGAIN = "execute job failed"
+"""What 3.6 and later make of every panic while they apply (pkg/schedule): the one before it tells why."""
 _GO_DIES = re.compile(r"(?:panic|fatal error): (.+)")
 
 STUMBLED = ("fault", "runtime error")
@@ -101,7 +103,7 @@ def _read(raw: str) -> _Line | None:
 
 def _death(lines: list[_Line]) -> _Line | None:
     """The line etcd died of. zap's own says more than the Go panic that follows it; of Go's, the first counts."""
-    fatal = [line for line in lines if line.level in {"fatal", "panic", "dpanic"}]
+    fatal = [line for line in lines if line.level in {"fatal", "panic", "dpanic"} and line.text != _AGAIN]
     go = [line for line in lines if line.level == "go"]
     return fatal[-1] if fatal else go[0] if go else None
 

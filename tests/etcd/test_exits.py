@@ -69,6 +69,20 @@ def test_leaving_without_an_error_and_unasked_is_what_a_removed_member_does() ->
     assert judge(0, b"")[0] is Exit.REMOVED
 
 
+@pytest.mark.parametrize(
+    ("words", "meaning"),
+    [("unknown entry type", Exit.CRASHED), ("assertion failed: Page expected to be: 9", Exit.DAMAGED)],
+)
+def test_a_panic_while_applying_is_told_by_its_cause(words: str, meaning: Exit) -> None:
+    """Since 3.6 etcd catches it, and panics again in words that are always the same."""
+    again = json.dumps({"level": "panic", "msg": "execute job failed", "job": "server_applyAll", "panic": words})
+
+    exit_, clause = judge(2, log(again, f"panic: {words} [recovered]", "\tpanic: execute job failed"))
+
+    assert exit_ is meaning
+    assert clause.startswith(words)
+
+
 def test_etcds_own_last_line_says_more_than_the_panic_it_becomes() -> None:
     story = log(line("panic", "failed to open database", "invalid database"), "panic: failed to open database")
 
