@@ -295,15 +295,16 @@ def _linked(
         running = crc
 
 
-def _scattered(segment: Path, at: int = 0, until: float = inf) -> Iterator[tuple[int, int, bytes]]:
-    """Type, crc and data of whatever has the form of a record, looked for between these byte offsets.
+def _scattered(segment: Path, at: int = 0, zeros: float = inf) -> Iterator[tuple[int, int, bytes]]:
+    """Type, crc and data of whatever has the form of a record, looked for from this byte up to so many zeros.
 
     Raises `OSError`: what the disk does not give is no damage, as it may give it the next time.
     """
     with segment.open("rb") as file:
-        until = min(until, file.seek(0, os.SEEK_END))
-        while at < until:
+        size, written = file.seek(0, os.SEEK_END), at
+        while at < min(size, written + zeros):
             chunk = os.pread(file.fileno(), _GLIMPSE + 2 * _LENGTH.size, at)
+            written = written if chunk == bytes(len(chunk)) else at
             heads = (found.start() - _LENGTH.size for found in _FRAME.finditer(chunk, _LENGTH.size))
             if (head := next((head for head in heads if not head % _LENGTH.size), None)) is None:
                 at += _GLIMPSE
@@ -312,7 +313,7 @@ def _scattered(segment: Path, at: int = 0, until: float = inf) -> Iterator[tuple
             with suppress(_Broken):
                 for offset, buffer, start, end in _frames(file, _GLIMPSE):
                     yield _unpacked(offset, buffer, start, end)
-                    at = begin + offset + _framed_size(end - start)
+                    at = written = begin + offset + _framed_size(end - start)
             at += _LENGTH.size
 
 
@@ -328,7 +329,7 @@ def _hole(end: End) -> str:
     """
 
     def behind() -> Iterator[tuple[int, bytes] | None]:
-        return _linked(_scattered(end.segment, end.offset, end.offset + _CHUNK), end.crc)
+        return _linked(_scattered(end.segment, end.offset, _CHUNK), end.crc)
 
     kinds = (each[0] for each in behind() if each)
     goes_on = all(kind in kinds for kind in (ENTRY, STATE, ENTRY))  # each is looked for behind the one before

@@ -403,6 +403,22 @@ def test_a_glance_at_a_torn_log_reads_its_last_segment_alone(tmp_path: Path) -> 
     assert wal.read(tmp_path, whole=False) == whole
 
 
+def test_a_hole_at_the_head_of_an_entry_of_megabytes_is_no_torn_write(tmp_path: Path) -> None:
+    writer = Writer()
+    writer.entry(2, 1)
+    at = len(writer.segments[-1])
+    for index, value in ((2, b"x" * 3_000_000), (3, b"x"), (4, b"x")):
+        writer.entry(2, index, value)
+        writer.state(2, 0xA, index - 1)
+    (path,) = writer.save(tmp_path).iterdir()
+
+    with path.open("r+b") as file:
+        file.seek(at)
+        file.write(bytes(512 - at))
+
+    assert "a hole" in agreed(tmp_path).damage
+
+
 # ------------------------------------------------------------------ hostile bytes
 
 HASTY = settings(max_examples=100, deadline=None, suppress_health_check=[HealthCheck.function_scoped_fixture])
