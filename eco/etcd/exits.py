@@ -41,7 +41,7 @@ _CAUSES = {
 }
 _ADVICE = {Exit.TOO_OLD: "it is older than its data, run the version that wrote it: "}
 _DAMAGED = re.compile(
-    r"""crc\ mismatch | wal:\ file\ not\ found | failed\ to\ (read|repair)\ WAL | proto:\s
+    r"""crc\ mismatch | wal:\ file\ not\ found | failed\ to\ (read|repair)\ WAL | proto:\s(?!.*\[recovered)
     | was\ the\ raft\ log\ corrupted | conflict\ with\ committed\ entry | cannot\ use\ none\ as\ id
     | invalid\ database | file\ size\ too\ small | checksum\ error | Page\ expected\ to\ be | freepages:
     | (invalid|unexpected)\ (freelist|page) | already\ freed
@@ -49,6 +49,8 @@ _DAMAGED = re.compile(
     | failed\ to\ restore\ mvcc\ store""",
     re.VERBOSE | re.IGNORECASE,
 )
+"""An entry that cannot be parsed when it is applied ("[recovered]") has passed its checksum: it is as it was written,
+and this etcd is the wrong one for it, as 3.7 is for those of 3.5 (`eco.etcd.marks`)."""
 _AGAIN = "execute job failed"
 """What 3.6 and later make of every panic while they apply (pkg/schedule): the one before it tells why."""
 _GO_DIES = re.compile(r"(?:panic|fatal error): (.+)")

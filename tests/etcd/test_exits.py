@@ -71,7 +71,11 @@ def test_leaving_without_an_error_and_unasked_is_what_a_removed_member_does() ->
 
 @pytest.mark.parametrize(
     ("words", "meaning"),
-    [("unknown entry type", Exit.CRASHED), ("assertion failed: Page expected to be: 9", Exit.DAMAGED)],
+    [
+        ("unknown entry type", Exit.CRASHED),
+        ("assertion failed: Page expected to be: 9", Exit.DAMAGED),
+        ("unmarshal should never fail (proto: cannot parse invalid wire-format data)", Exit.CRASHED),
+    ],
 )
 def test_a_panic_while_applying_is_told_by_its_cause(words: str, meaning: Exit) -> None:
     """Since 3.6 etcd catches it, and panics again in words that are always the same."""

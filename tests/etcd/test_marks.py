@@ -8,10 +8,13 @@ from typing import TYPE_CHECKING
 import pytest
 from msgspec.structs import replace
 
+from eco.core.model import Exit
 from eco.errors import Unavailable
 from eco.etcd import bolt, install, wal
+from eco.etcd.exits import judge
 from eco.etcd.extract import How, extract
 from eco.etcd.marks import leave_v2_behind, rewind, snapshots
+from eco.etcd.tail import framed
 from tests.etcd.servers import Server, serving, until
 from tests.etcd.stored import fingerprint
 
@@ -61,6 +64,26 @@ async def test_without_that_37_dies(bench: Bench) -> None:
     server.start()
 
     assert server.ended(20) != 0
+
+
+async def test_a_log_that_37_dies_of_is_not_called_damaged(bench: Bench) -> None:
+    """A power cut has torn it, so it gets no mark before etcd has repaired it: the second start serves."""
+    server = await went_through(bench, 5, 6)
+    _, end = wal.read_to_end(server.wal)
+    assert end is not None
+    with end.segment.open("r+b") as file:
+        file.seek(end.offset)
+        file.write(framed(wal.ENTRY, 1, b"x" * 2000)[:1000])
+
+    leave_v2_behind(server.directory / "member", "3.6.14")
+    server.etcd = etcd(7).etcd
+    server.start()
+    exit_, words = judge(server.ended(20), (bench.home / f"{server.name}.log").read_bytes())
+
+    assert (exit_, words[:27]) == (Exit.CRASHED, "unmarshal should never fail")
+    leave_v2_behind(server.directory / "member", "3.6.14")
+    async with serving([server], bench.client):
+        assert [*await bench.stored.everything(server)] == ["of 3.5", "of 3.6"]
 
 
 async def test_what_needs_no_mark_is_left_as_it_is(bench: Bench) -> None:
