@@ -396,9 +396,9 @@ def test_a_glance_at_a_torn_log_reads_its_last_segment_alone(tmp_path: Path) -> 
     os.truncate(last, offset + 11)
     whole = agreed(tmp_path)
 
-    first.unlink()
-    first.mkdir()
+    first.write_bytes(b"what a reader would call damage")
 
+    assert wal.read(tmp_path).damage
     assert whole.torn
     assert wal.read(tmp_path, whole=False) == whole
 

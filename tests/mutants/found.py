@@ -2143,4 +2143,11 @@ FOUND = (
         "",
         "tests/etcd/test_exits.py::test_a_panic_while_applying_is_told_by_its_cause",
     ),
+    mutant(
+        "found: an entry that cannot be applied is damage",
+        "eco/etcd/exits.py",
+        "(?!.*\\[recovered)",
+        "",
+        "tests/etcd/test_exits.py::test_a_panic_while_applying_is_told_by_its_cause",
+    ),
 )
