@@ -145,15 +145,21 @@ def read(directory: Path, *, whole: bool = True) -> Log:
     the types, which no checksum covers. Where the last segment is torn, that one is read whole.
     """
     paths, damage = _segments(directory)
-    reading = _Reading()
-    if paths and (whole or damage or not reading.glance(paths[-1])):
+    reading = None if whole or damage else _of_last(paths[-1])
+    if reading is None:
         reading = _Reading()
-        if not (whole or damage):
-            reading.whole(paths[-1:])
-        if not (reading.torn and reading.entry):
-            reading = _Reading()
-            reading.whole(paths)
+        reading.whole(paths)
     return _judged(reading, damage)
+
+
+def _of_last(segment: Path) -> _Reading | None:
+    """What the last segment tells alone, at a glance or because it is only torn; None where all have to be read."""
+    glanced = _Reading()
+    if glanced.glance(segment):
+        return glanced
+    reading = _Reading()
+    reading.whole((segment,))
+    return reading if reading.torn and reading.entry else None
 
 
 def _segments(directory: Path, since: int = 0) -> tuple[tuple[Path, ...], str]:

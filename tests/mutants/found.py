@@ -2132,8 +2132,8 @@ FOUND = (
     mutant(
         "found: a torn log is read whole",
         "eco/etcd/wal.py",
-        "if not (reading.torn and reading.entry):",
-        "if True:",
+        "reading if reading.torn and reading.entry else None",
+        "None",
         "tests/etcd/test_wal.py::test_a_glance_at_a_torn_log_reads_its_last_segment_alone",
     ),
     mutant(
