@@ -109,7 +109,14 @@ async def test_a_log_of_several_terms_and_segments(etcd: Etcd, lone: Server) -> 
 
 async def test_a_log_with_marks_of_its_own_snapshots(etcd: Etcd, lone: Server) -> None:
     lone.flags = ("--snapshot-count=30",)
-    await live(lone, 200, 50)
+
+    async def marked() -> bool:  # etcd logs its marks in the background, behind the writes that it acknowledges
+        return wal.read(lone.wal).snapshot_index > 30
+
+    async with serving([lone], EtcdClient()):
+        await write(lone, 200, 50)
+        await until(marked, 30, "a snapshot is marked in the log")
+        lone.kill()
 
     assert etcd.compared(lone.wal).snapshot_index > 30
 
