@@ -179,11 +179,12 @@ def answers(survey: Survey) -> tuple[Answer, ...]:
     return tuple(seen.answer.value for seen in survey if isinstance(seen.answer, Known))
 
 
-def verdict(survey: Survey) -> tuple[bool, str]:
-    """Whether the cluster is whole, and the sentence that says so or what it lacks."""
+def verdict(survey: Survey, *, vacancies: bool = False) -> tuple[bool, str]:
+    """Whether the cluster is whole, and the sentence that says so or what it lacks. With `vacancies`, nodes that are
+    wanted and that nobody has provided are not missed."""
     heard = answers(survey)
     serving = [answer for answer in heard if answer.serving and not answer.is_learner]
-    wanted = max([len(survey), *(answer.desired or 0 for answer in heard)])
+    wanted = len(survey) if vacancies else max([len(survey), *(answer.desired or 0 for answer in heard)])
     clusters = {answer.cluster_id for answer in serving}
     leaders = {answer.leader for answer in serving}
     if not heard:

@@ -140,6 +140,17 @@ async def test_who_is_leaving_and_silent_is_not_missed(trio: list[FakeAgent], ad
     assert verdict(survey) == (True, "healthy: 3 of 3 nodes serve")
 
 
+async def test_a_vacancy_is_excused_and_nothing_else_with_it(trio: list[FakeAgent]) -> None:
+    left = [Endpoint(each.address.host, each.address.status_port, each.name) for each in trio[:2]]
+    short = await ask_all(left)
+    trio[1].document |= {"cluster_id": "c2"}
+    split = await ask_all(left)
+
+    assert verdict(short) == (False, "unhealthy: 2 of 3 nodes serve")
+    assert verdict(short, vacancies=True) == (True, "healthy: 2 of 2 nodes serve")
+    assert verdict(split, vacancies=True) == (False, "UNHEALTHY: the nodes serve 2 different clusters: c1, c2")
+
+
 async def test_an_agent_without_a_page_yet_says_so(eco: Eco, trio: list[FakeAgent]) -> None:
     trio[0].answers["/status"] = Response(503, b'{"error": "the first look is not done yet"}')
     trio[1].answers["/status"] = Response(404, b"<html>")

@@ -124,13 +124,13 @@ def detach(home: Home) -> str:
     while child.poll() is None:
         if _has_begun(home):  # before that a dead supervisor's agents may answer, and my certificate is replaced
             survey = asyncio.run(ask_all(agents(home)))
-            healthy, sentence = verdict(survey)
-            if (short := home.listing().shortfall) and sum(each.serving for each in answers(survey)) == len(survey):
-                healthy, sentence = True, short
+            healthy, sentence = verdict(survey, vacancies=True)
             if healthy:
                 link = page(home, survey)
                 shown = f"\npage for a browser: {link}" if link else ""
-                return f"{sentence}; it goes on in the background (process {child.pid}){shown}"
+                return (
+                    f"{home.listing().shortfall or sentence}; it goes on in the background (process {child.pid}){shown}"
+                )
         if time.monotonic() > deadline:
             raise EcoError(
                 f"after {BIRTH:g} s still {sentence}; it goes on trying, see {home.log} and `eco dev status`"
