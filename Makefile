@@ -63,8 +63,18 @@ dev: etcd ## a real three-node cluster on this machine (ARGS="--size 5")
 .PHONY: test
 test: setup ## every test, on real etcd of every minor version
 	@$(MAKE) etcd ETCD_VERSIONS="$(EVERY_ETCD)"
-	$(PYTEST) -m "not e2e and not long and not kubernetes and not pods and not promtool and not terraform and not slow" -n auto --durations=40 || $(ONCE_MORE)
-	$(MAKE) sim e2e ARGS=
+	@$(MAKE) -j 2 test-real test-played
+
+# What has real clocks leaves a third of the processors idle. What is played has none, and takes whatever is left: so it
+# may take long, is never late, and tells at its end, in one piece, how it went.
+.PHONY: test-real test-played
+QUICK := not e2e and not long and not kubernetes and not pods and not promtool and not terraform and not slow
+test-real: setup
+	$(PYTEST) -m "$(QUICK)" --ignore tests/sim -n auto --durations=40 || $(ONCE_MORE)
+	$(MAKE) e2e ARGS=
+test-played: setup
+	@told=$$(nice -n 19 $(PYTEST) -m "$(QUICK)" tests/sim -n auto --timeout 3000 -p no:cacheprovider 2>&1 \
+	  && nice -n 19 $(BIN)/python -m eco.sim 2>&1); code=$$?; printf '\n%s\n' "$$told"; exit $$code
 
 .PHONY: e2e e2e-long e2e-alone e2e-slow
 WORKERS := 2

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import gc
 import os
 import shutil
 import sys
@@ -13,6 +14,7 @@ from hypothesis import settings
 
 from eco.errors import Unavailable
 from eco.etcd import install
+from eco.sim.__main__ import RARELY
 from tests.e2e.ledger import VerdictError
 from tests.support import Addresses
 
@@ -51,6 +53,7 @@ class Verdicts:
 
 
 def pytest_configure(config: pytest.Config) -> None:
+    gc.set_threshold(RARELY)  # or a third of the time until the first test goes into looking for garbage
     if not hasattr(config, "workerinput"):  # the others report to this one
         config.pluginmanager.register(Verdicts(config))
 
