@@ -18,7 +18,8 @@ damaged log is cut at the first damage behind the database's last entry.
 
 Where the member's own database is garbage, its log can go on from another one of the same cluster, a snapshot's
 say (`spare`), which is never taken raw. An empty one, or another's, is garbage, too, once the log has
-a snapshot mark: the keys that a generation was restored with are in no log.
+a snapshot mark: the keys that a generation was restored with are in no log. So is an empty one where the log breaks off
+before its first key: an empty cluster would be founded of it.
 """
 
 from __future__ import annotations
@@ -121,6 +122,10 @@ async def extract(  # noqa: PLR0913 - what to read, where to, with what, and who
     extracted = await work.best()
     if spare is not None and extracted.how is How.RAW:
         raise Corrupt(f"the log does not go on from {spare.name}: {extracted.because}")
+    if extracted.dropped and not work.database.consistent_index:
+        gained = await in_thread("reading the database", _read, extracted.db)
+        if gained.revision <= 1:
+            raise Corrupt(f"the database is empty, and the log leads to no key: {extracted.because}")
     if extracted.dropped and (spare is not None or not work.database.consistent_index):
         with explained(member):
             behind = await in_thread("reading the log", salvage.furthest, member / "wal")

@@ -15,6 +15,7 @@ import pytest
 from eco.agent.restoring import EtcdTools, Job, Restoring
 from eco.clock import now
 from eco.core.model import DATABASE, Loan, Pledge
+from eco.etcd import install
 from eco.etcd.client import EtcdClient
 from eco.snapshots import Archive
 from eco.testing import MemoryStore
@@ -22,6 +23,7 @@ from tests.agent.test_agent_restoring_for_real import backed_up, claimed
 from tests.etcd.servers import founders, serving
 from tests.etcd.stored import Stored, garble, rot
 from tests.etcd.test_extract import DEADLY, appended, flipped, spoil
+from tests.etcd.workbench import VERSIONS
 from tests.support import wait_until
 
 if TYPE_CHECKING:
@@ -193,3 +195,32 @@ async def test_no_snapshot_is_awaited_that_is_older_than_one_which_ends_at_the_d
     restored = data.look(running=False).restored
     data.close()
     assert (worker.work.failed, restored and restored.revision - 1) == ("", 45)
+
+
+@pytest.mark.parametrize("version", VERSIONS)
+@pytest.mark.parametrize(("damaged", "snapshots"), [("peerURLs", 0), ("peerURLs", 1), (key(0), 0)])
+async def test_the_empty_database_that_etcd_has_made_is_never_what_a_log_gives(
+    addresses: Addresses, tmp_path: Path, damaged: str, snapshots: int, version: str
+) -> None:
+    """The log is damaged in its first entry, or in that of its first key."""
+    binaries = install.find(str(install.cache() / version))
+    (server,), client, stored = founders(binaries.etcd, addresses.several(1), tmp_path), EtcdClient(), Stored()
+    member, archive = server.directory / "member", Archive(MemoryStore(), "k")
+    async with serving([server], client):
+        await stored.put(server, *map(key, range(30)))
+        spares = tuple([await backed_up(server, client, archive) for _ in range(snapshots)])
+        await stored.put(server, *map(key, range(30, KEYS)))
+    await stored.close()
+    (member / DATABASE).unlink()
+    spoil(member, flipped, damaged)
+    server.start()
+    server.ended(20)
+    data, side = claimed(server, Pledge(2, ()))
+    worker = Restoring(data, archive, EtcdTools(binaries, 1000), now, lambda: None)
+
+    await worker.begin(Job(side, member, "a", server.at.peer_url, spares=spares))
+    await wait_until(lambda: not worker.work.busy, 120, "it is made ready, or hopeless")
+
+    restored = data.look(running=False).restored
+    data.close()
+    assert (worker.work.failed, restored and restored.revision - 1) == ("", KEYS if spares else None)
