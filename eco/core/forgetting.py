@@ -34,7 +34,7 @@ def outvoted(view: View, memory: Memory, policy: Policy) -> str:
     if view.quorum_seen or view.disk is None:
         return ""
     sets, waited = view.known_sets, leaderless(view, memory)
-    unheard = {v.member_id for v in sets[-1]} - {view.my_id, *(r.member_id for r in view.reports.values())}
+    unheard = _unheard(view)
     if view.registry is None and unheard and waited < policy.gather_patience:
         return "neither the store nor every voter answers yet, and they may know more than my data does"
     mine = [voters for voters in sets if view.my_id in {v.member_id for v in voters}]
@@ -55,6 +55,29 @@ def outvoted(view: View, memory: Memory, policy: Policy) -> str:
     awaited = _awaited(view, committed, patient=patient) or (_off_the_record(view, memory) if patient else "")
     awaited = awaited or forgetful(view)
     return awaited or next((because for voters in mine if (because := _behind(view, voters, committed))), "")
+
+
+def gathering(view: View, memory: Memory, policy: Policy) -> str:
+    """Why I wait a moment where all were off: a disk may have lost its last writes, and only another one can tell.
+
+    So every voter is given the time to answer, and the longest log the first election. An etcd that was never off has
+    forgotten nothing, nor has one whose end I have seen.
+    """
+    cold = isinstance(view.o.process, Stopped) and view.o.process.exit is None and not view.grown
+    if view.quorum_seen or not cold or leaderless(view, memory) >= policy.start_patience:
+        return ""
+    voters = view.known_sets[-1]
+    left = [v for v in voters if view.evidence(v) not in LOST]
+    if _unheard(view).intersection(v.member_id for v in left):
+        return "not every voter answers yet, and they may have more than my data does"
+    reach = {v: view.logs[v.member_id] for v in left if v.member_id in view.logs}
+    if _is_early(view, voters, [v for v in reach if reach[v] < max(reach.values())]):
+        return ""
+    return "another voter's log goes further than most, and is given the first election"
+
+
+def _unheard(view: View) -> set[Id]:
+    return {v.member_id for v in view.known_sets[-1]} - {view.my_id, *(r.member_id for r in view.reports.values())}
 
 
 def _most_lack(view: View, voters: tuple[Voter, ...], committed: int) -> bool:

@@ -22,6 +22,8 @@ class Policy(Struct, frozen=True):
     """Starts in a row that fail before data is called not startable."""
     leader_agent_patience: float = 30.0
     """The leader's agent may be silent this long before leadership is moved to a live agent."""
+    start_patience: float = 3.0
+    """How long a cold start waits for every voter to answer, and for the longest log to lead."""
     stop_patience: float = 20.0
     """A stopping node waits this long for its turn, then stops."""
     ticket_patience: float = 5.0

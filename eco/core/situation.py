@@ -13,7 +13,7 @@ from eco.core import setback
 from eco.core.apart import BARE
 from eco.core.claims import UNLISTED, copied, electing, leaderless, other_data
 from eco.core.decision import CHARTER, Memory, Situation
-from eco.core.forgetting import outvoted
+from eco.core.forgetting import gathering, outvoted
 from eco.core.model import Data, Exit, Holding, Medium, Presence, Running, Stopped, Verdict
 from eco.core.seeding import listed, may_have_served, obstacle_to_birth
 from eco.core.setback import unborn
@@ -230,7 +230,8 @@ def dormant(view: View, memory: Memory, policy: Policy) -> str:
 def unstartable(view: View, memory: Memory, policy: Policy) -> str:
     """What good data waits for before etcd is started on it; "" for nothing."""
     told = _forked(view) or _recalled(view, memory) or _outdated(view, memory) or _one_of_several(view, memory, policy)
-    return view.leap or told or setback.doubt(view) or outvoted(view, memory, policy) or copied(view, memory, policy)
+    why = view.leap or told or setback.doubt(view) or outvoted(view, memory, policy) or copied(view, memory, policy)
+    return why or gathering(view, memory, policy)
 
 
 def _one_of_several(view: View, memory: Memory, policy: Policy) -> str:
