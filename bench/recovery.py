@@ -122,6 +122,16 @@ def housed(processors: set[int], *pids: int | None) -> None:
             os.sched_setaffinity(int(thread.name), processors)
 
 
+def spin(seconds: float, processors: set[int]) -> None:
+    """Keep these busy, at the lowest priority: what that does to others is the machine's doing, and no backup's."""
+    with subprocess.Popen(["nice", "-n", "19", sys.executable, "-c", "while True: pass"]) as loop:
+        try:
+            housed(processors, loop.pid)
+            time.sleep(seconds)
+        finally:
+            loop.kill()
+
+
 def apart(node: Node, nodes: Sequence[Node]) -> set[int]:
     """Have one node keep the last processor to itself, as on a machine of its own; the others share the rest, given."""
     *rest, last = sorted(os.sched_getaffinity(0))
@@ -367,6 +377,9 @@ class Puts(Standing):
             begun = time.monotonic()
             time.sleep(self.seconds)
             quiet = slowest(log, begun, begun + self.seconds)
+            begun = time.monotonic()
+            spin(self.seconds, os.sched_getaffinity(served(self.node)))
+            self.note(beside_a_mere_loop=slowest(log, begun, time.monotonic()))
             begun = time.monotonic()
             saved(self.node, self.ground.sub())
             self.note(beside_plain_backup=slowest(log, begun, time.monotonic()))
