@@ -2150,4 +2150,11 @@ FOUND = (
         "",
         "tests/etcd/test_exits.py::test_a_panic_while_applying_is_told_by_its_cause",
     ),
+    mutant(
+        "found: who knows no voters misses nobody",
+        "eco/core/forgetting.py",
+        "if sets[-1] else view.o.peers.keys() - view.reports.keys()",
+        "if sets[-1] else set()",
+        "tests/sim/test_copied_disks.py::test_an_image_that_names_no_voters_hears_its_peers_before_it_starts_without_the_store[b]",
+    ),
 )

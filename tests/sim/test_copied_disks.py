@@ -38,6 +38,10 @@ async def two_set_back(stage: Stage) -> tuple[dict[str, Volume], dict[str, Volum
     return before, latest
 
 
+def know_who_votes(stage: Stage) -> bool:
+    return all(machine.volume.files and machine.volume.files.voters for machine in stage.machines.values())
+
+
 def in_step(stage: Stage) -> bool:
     """Whether all logs end alike."""
     return len({machine.volume.files.log for machine in stage.machines.values() if machine.volume.files}) == 1
@@ -109,6 +113,7 @@ def test_a_copy_is_known_without_the_store(original: str, copy: str) -> None:
     """a and b are from images, and only one of them may start until c does."""
 
     async def story(stage: Stage) -> None:
+        await stage.until(know_who_votes, WELL, "every database names the voters")
         before, latest = await two_set_back(stage)
         stage.store.down = "503"
         await cloned(stage, copied((latest if copy == "is new" else before)[original]))
@@ -118,6 +123,24 @@ def test_a_copy_is_known_without_the_store(original: str, copy: str) -> None:
         on(stage, "abc")
         await stage.for_seconds(60)
         stage.machines["c"].set_paused(paused=False)
+
+        await stage.until(serves, WELL, "it serves")
+
+    told("abc", story)
+
+
+@pytest.mark.parametrize("early", "ab")
+def test_an_image_that_names_no_voters_hears_its_peers_before_it_starts_without_the_store(early: str) -> None:
+    async def story(stage: Stage) -> None:
+        await two_set_back(stage)
+        files = stage.machines[early].volume.files
+        assert files is not None
+        files.voters = {}
+        stage.store.down = "503"
+
+        on(stage, "abc")
+        await stage.for_seconds(60)
+        stage.store.down = ""
 
         await stage.until(serves, WELL, "it serves")
 
