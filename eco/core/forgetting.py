@@ -63,8 +63,13 @@ def gathering(view: View, memory: Memory, policy: Policy) -> str:
     So every voter is given the time to answer, and the longest log the first election. An etcd that was never off has
     forgotten nothing, nor has one whose end I have seen.
     """
-    cold = isinstance(view.o.process, Stopped) and view.o.process.exit is None and not view.grown
+    cold = isinstance(view.o.process, Stopped) and view.o.process.exit is None
     if view.quorum_seen or not cold or leaderless(view, memory) >= policy.start_patience:
+        return ""
+    led = (r for r in view.kin if r.serving and r.leader != view.my_id)
+    if view.disk is not None and any(r.last_index < view.disk.committed for r in led):
+        return "a peer says that it serves, and may lack what my data has: its etcd is asked first"
+    if view.grown:
         return ""
     voters = view.known_sets[-1]
     left = [v for v in voters if view.evidence(v) not in LOST]

@@ -11,10 +11,12 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from eco.core.model import Data, Loss
+from eco.core.decision import Opening
+from eco.core.model import Data, Holding, Loss, Running
 
 if TYPE_CHECKING:
     from eco.core.decision import Memory
+    from eco.core.model import Disk, Report
     from eco.core.view import View
 
 
@@ -34,12 +36,44 @@ def suffered(view: View, memory: Memory) -> Loss | None:
     began_short = lack.index if lack.most and lack.generation == charter.number else 0
     reached = max(_reached(view, charter.number), began_short)
     later = [index for term, index in _ends(view, charter.number) if (term, index) > (now.term, now.raft_index)]
+    alone, holder = _left_behind(view, memory)
+    later += [alone] if alone else []
     reached = max([reached, *later])
     if reached <= now.raft_index and not (began_short or later):  # it may have written more since
         return None
     went = f"the cluster had come to raft index {reached}, and went on from an earlier one: its disks were set back"
-    says = f"{went}; what was written after revision {now.revision}, or before, may not be there any more"
-    return Loss(min(now.raft_index, reached - 1), now.revision, says, until=reached)
+    index, revision = (memory.opening.index, memory.opening.revision) if alone else (now.raft_index, now.revision)
+    says = f"{went}; what was written after revision {revision}, or before, may not be there any more"
+    says += f"; {holder} has it up to raft index {alone}, and sets that aside in eco/old/" if alone else ""
+    return Loss(min(index, reached - 1), revision, says, until=reached)
+
+
+def opening(view: View, memory: Memory) -> Opening:
+    """What to remember as `Memory.opening`. A leader confirms no read before it has committed an entry of its own term:
+    so the index that it tells at the look after that is of one."""
+    process, known = view.o.process, memory.opening
+    if not view.leading or view.mine is None or not isinstance(process, Running):
+        return known
+    now = view.mine.mine
+    if (known.pid, known.term) != (process.pid, now.term):
+        return Opening(process.pid, now.term)
+    return known if known.index else Opening(process.pid, now.term, now.raft_index, now.revision)
+
+
+def _left_behind(view: View, memory: Memory) -> tuple[int, str]:
+    """The highest raft index that a peer has committed in another history than the one I lead, and its name; 0 for
+    none. What is registered is not told again, by data that has no number yet and goes by the newest."""
+    term, index = memory.opening.term, memory.opening.index
+    sound = (r for r in view.kin if r.holding in {Holding.HOLDING, Holding.RUNNING} and not r.guest)
+    furthest = max(((r.committed, r.name) for r in sound if _contradicts(r, term, index)), default=(0, ""))
+    told = view.charter.loss if view.charter is not None else None
+    return (0, "") if told is not None and told.until == furthest[0] else furthest
+
+
+def _contradicts(data: Disk | Report, term: int, index: int) -> bool:
+    """Whether a log of earlier terms calls an index committed at which the cluster has an entry of this term. In one
+    history none does, however old the word of either is: a leader has all that was committed (Raft 5.4)."""
+    return 0 < data.last_term < term and 0 < index <= data.committed
 
 
 def unborn(view: View) -> bool:
@@ -71,9 +105,15 @@ def _ends(view: View, generation: int) -> list[tuple[int, int]]:
 
 def doubt(view: View) -> str:
     """Why data that goes further than the cluster that serves is not started yet: it may hold what that has given up,
-    and would bring it back. "" where there is no such doubt."""
+    and would bring it back; or it answers the leader with an index that that has never had, which ends it ("need
+    non-empty snapshot"). "" where there is no such doubt. A member that lags tells too little for one look only."""
     theirs, disk, charter, registry = view.theirs, view.disk, view.charter, view.registry
-    if theirs is None or not theirs.readable or disk is None or charter is None or registry is None:
+    if theirs is None or not theirs.readable or disk is None:
+        return ""
+    if _contradicts(disk, theirs.mine.term, theirs.mine.raft_index):
+        lacks = f"entries up to {disk.committed} were committed here, and the cluster serves without the last of them"
+        return f"{lacks}: its leader's agent registers that first"
+    if charter is None or registry is None:
         return ""
     newer = registry.alive.generation > charter.number  # its charter came between two questions of this look
     known = disk.last_index if newer else view.beaten(charter.number)

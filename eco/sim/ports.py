@@ -232,10 +232,11 @@ class StageEtcd(Port):
             cluster, process = await self._voting(urls)
             if cluster.led(process) is None:  # with a silent member on top of that a look may be over before its answer
                 await self._silence(self._stage.rng.choice((ONE_ANSWER, LOOK)))
+            confirmed = cluster.committed.term >= cluster.term  # not before the leader has committed (raft.go)
             await self._return(process.machine, ONE_ANSWER)
         except (Unavailable, Refused):
             return False
-        return True
+        return confirmed
 
     async def add_learner(self, urls: Sequence[str], peer_url: str) -> tuple[Id, tuple[Member, ...]]:
         """As `EtcdApi.add_learner`."""

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 import pytest
 
 from tests.e2e.gateway import NoAnswerError
-from tests.e2e.patience import eventually
+from tests.e2e.patience import eventually, throughout
 from tests.e2e.recovery import QUICK, destroy, power_off, revive, snapshots
 
 if TYPE_CHECKING:
@@ -161,3 +161,40 @@ def test_images_of_before_two_were_replaced_do_not_elect_each_other(new_fleet: C
 
     fleet.healthy(WELL)
     assert len(fleet["a"].etcd.everything("k/")) == 201
+
+
+@pytest.mark.parametrize("since", [0, pytest.param(100, marks=pytest.mark.long)])
+def test_who_alone_has_the_last_writes_and_comes_late_ends_no_leader(
+    new_fleet: Callable[..., Fleet], since: int
+) -> None:
+    """No record tells of them. Its etcd would answer the leader's with an index that that has never had, or would never
+    be brought in line."""
+    fleet = new_fleet(extra=QUICK)
+    fleet.start()
+    fleet.healthy(BEGINS)
+    whole, (harmed, behind) = fleet.leader(), fleet.followers()
+    behind.etcd.put("k/old", "1")
+    power_off([behind])
+    paused = harmed.pause_etcd()
+    shutil.copytree(harmed.data / "member", image(harmed))
+    harmed.resume_etcd(paused)
+    for number in range(50):
+        whole.etcd.put(f"k/abandoned/{number}", "1")
+    power_off([whole, harmed])
+    shutil.rmtree(harmed.data / "member")
+    image(harmed).rename(harmed.data / "member")
+    for alive in fleet.store.rglob("alive.json"):
+        alive.unlink()
+    fleet.start(harmed.name, behind.name)
+    leader = fleet.leader()
+    throughout(leader.is_serving, 4, "its agent sees where the term begins")
+    for number in range(since):
+        leader.etcd.put(f"k/since/{number}", "1")
+
+    fleet.start(whole.name)
+
+    fleet.healthy(BEGINS)
+    assert f"{whole.name} has" in fleet.founded()[1]["loss"]["says"]
+    assert whole.etcd.everything("k/").keys() == {"k/old", *(f"k/since/{number}" for number in range(since))}
+    (kept,) = (whole.data / "eco" / "old").rglob("*.wal")
+    assert b"k/abandoned/49" in kept.read_bytes()

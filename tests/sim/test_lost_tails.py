@@ -6,17 +6,19 @@ from typing import TYPE_CHECKING
 
 import pytest
 
+from eco.sim import stage as staging
 from eco.sim.stage import healthy
 from tests.sim.plays import copied
-from tests.sim.stories import INSTANT, WELL, followers, holds, leader, serving, sign_of_life, told
+from tests.sim.stories import INSTANT, WELL, followers, founded, generations, holds, leader, serving, sign_of_life, told
 from tests.sim.test_other_times import put_back
 from tests.sim.test_reverts_and_more import off, on
+from tests.sim.test_set_back import set_back
 
 if TYPE_CHECKING:
     from eco.sim.stage import Stage
 
 
-async def lose_a_tail(stage: Stage) -> tuple[str, str]:
+async def lose_a_tail(stage: Stage, entries: int = 2) -> tuple[str, str]:
     """All are off. Gives the two that lack the last writes, and the one that has them."""
     await stage.for_seconds(60)
     whole, (harmed, behind) = leader(stage), followers(stage)
@@ -25,7 +27,7 @@ async def lose_a_tail(stage: Stage) -> tuple[str, str]:
     behind.lose_power()
     image, cluster = copied(harmed.volume), serving(stage)
     last = cluster.committed
-    await stage.until(lambda _: cluster.committed.index > last.index + 2, WELL, "more writes", every=INSTANT)
+    await stage.until(lambda _: cluster.committed.index > last.index + entries, WELL, "more writes", every=INSTANT)
     off(stage)
     assert holds(harmed, cluster.committed)
     put_back(stage, {harmed.name: image}, harmed.name)
@@ -58,5 +60,32 @@ def test_the_longest_log_leads_although_it_does_not_know_what_was_committed(thro
         on(stage)
 
         await stage.until(healthy("abc"), WELL, "well")
+
+    told("abc", story, throw=throw)
+
+
+@pytest.mark.parametrize("throw", range(3))
+def test_who_comes_too_late_keeps_what_it_alone_has_and_that_is_told(
+    throw: int, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    async def story(stage: Stage) -> None:
+        monkeypatch.setattr(staging, "TURN", (0.1, 0.2))  # so many writes between two signs of life
+        lacking, whole = await lose_a_tail(stage, entries=40)
+        last = next(iter(stage.clusters.values())).committed
+        set_back(stage, {name: stage.machines[name].volume for name in lacking})
+        on(stage, lacking)
+        await stage.until(lambda _: stage.scene().count("SERVING") == 2, WELL, "the others serve")
+
+        on(stage, whole)
+
+        await stage.until(founded(2), 10, "registered anew")
+        await stage.until(healthy("abc"), WELL, "well")
+        loss, (aside,) = stage.judge.charters[2].loss, stage.machines[whole].volume.asides.values()
+        assert loss is not None
+        assert f"{whole} has it" in loss.says
+        assert aside.files.log is not None
+        assert aside.files.log.holds(last)
+        await stage.for_seconds(60)
+        assert generations(stage) == [1, 2]
 
     told("abc", story, throw=throw)
