@@ -49,7 +49,7 @@ P = ParamSpec("P")
 DEADLINE = 2.5
 """Seconds that one port may take in an ordinary look."""
 HASTE = 0.25
-"""Seconds for peers in the first look of a node that holds data: its etcd does not wait for them."""
+"""Seconds for peers in the first look of a node that holds data: where they answer, its etcd starts after that."""
 ONE_STATUS = 1.0
 """Seconds that another member may take to tell its status; one that hangs does not spend the whole look."""
 PATIENCE = 1.5
