@@ -2157,4 +2157,25 @@ FOUND = (
         "if sets[-1] else set()",
         "tests/sim/test_copied_disks.py::test_an_image_that_names_no_voters_hears_its_peers_before_it_starts_without_the_store[b]",
     ),
+    mutant(
+        "found: a cold start awaits nobody",
+        "eco/core/forgetting.py",
+        ">= policy.start_patience",
+        ">= 0",
+        "tests/sim/test_lost_tails.py::test_who_comes_back_a_moment_after_the_others_is_heard[2.0]",
+    ),
+    mutant(
+        "found: what a late disk alone has is not told",
+        "eco/core/setback.py",
+        "later += [alone] if alone else []",
+        "later += []",
+        "tests/sim/test_lost_tails.py::test_who_comes_too_late_keeps_what_it_alone_has_and_that_is_told",
+    ),
+    mutant(
+        "found: an empty database is founded from",
+        "eco/etcd/extract.py",
+        "if gained.revision <= 1:",
+        "if False:",
+        "tests/agent/test_agent_restoring_harms.py::test_the_empty_database_that_etcd_has_made_is_never_what_a_log_gives[peerURLs-0-3.6.14]",
+    ),
 )
