@@ -72,8 +72,11 @@ def _left_behind(view: View, memory: Memory) -> tuple[int, str]:
 
 def _contradicts(data: Disk | Report, term: int, index: int) -> bool:
     """Whether a log of earlier terms calls an index committed at which the cluster has an entry of this term. In one
-    history none does, however old the word of either is: a leader has all that was committed (Raft 5.4)."""
-    return 0 < data.last_term < term and 0 < index <= data.committed
+    history none does, however old the word of either is: a leader has all that was committed (Raft 5.4).
+
+    The term speaks for no entry beyond the last index: a report may end where a recovery has got to with the log.
+    """
+    return 0 < data.last_term < term and 0 < index <= min(data.committed, data.last_index)
 
 
 def unborn(view: View) -> bool:

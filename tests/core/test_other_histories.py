@@ -12,9 +12,10 @@ from eco.core.model import Holding, Loss, Origin
 from eco.core.sight import Known, Unknown
 from eco.core.steps import Adopt, Hold, Start
 from eco.core.tick import tick
-from tests.core.scenes import POLICY, RUNNING, founding, mine, says, scene
+from tests.core.scenes import POLICY, RUNNING, founding, made_ready, mine, says, scene
 from tests.core.test_news import led
 from tests.core.test_traces import settled
+from tests.status.worlds import page_of
 
 if TYPE_CHECKING:
     from eco.core.model import Observation, Report
@@ -42,6 +43,18 @@ def test_only_what_cannot_be_in_one_history_is_registered(report: Report, *, los
     step = settled(led("b", reports={"b": report})).step
 
     assert isinstance(step, Adopt) == lost
+
+
+def test_a_sound_log_that_gave_a_recovery_less_than_it_holds_is_of_no_other_history() -> None:
+    """Its report names the term of the last entry that came of it, and all that the whole log calls committed."""
+    side, restored = made_ready()
+    restored = replace(restored, term=1, index=30, dropped="etcd dies of entry 31")
+    frozen = scene(mine((2, 50), committed=50, pledge=2, side=side, restored=restored), {"b": None, "c": None})
+    report = page_of(frozen, served_at=None).report
+
+    step = settled(led("b", reports={"b": replace(report, name="b", member_id="mb")})).step
+
+    assert not isinstance(step, Adopt)
 
 
 @pytest.mark.parametrize("before", [Opening(RUNNING.pid, 1, 5), Opening(0, 2, 5)], ids=["term", "process"])
