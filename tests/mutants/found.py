@@ -2178,4 +2178,11 @@ FOUND = (
         "if False:",
         "tests/agent/test_agent_restoring_harms.py::test_the_empty_database_that_etcd_has_made_is_never_what_a_log_gives[peerURLs-0-3.6.14]",
     ),
+    mutant(
+        "found: a short extraction is another history",
+        "eco/core/setback.py",
+        "min(data.committed, data.last_index)",
+        "data.committed",
+        "tests/core/test_other_histories.py::test_a_sound_log_that_gave_a_recovery_less_than_it_holds_is_of_no_other_history",
+    ),
 )
