@@ -76,9 +76,13 @@ def _displaced(view: View, also: frozenset[Id]) -> str:
 
 def forgetful(view: View, also: frozenset[Id] = frozenset()) -> str:
     """Every voter that can still lead lacks what was committed, as disks were set back, and who has more can not
-    lead: a learner, a damaged disk, or a copy on another node."""
+    lead: a learner, a damaged disk, or a copy on another node. An only voter that runs leads, and its log has grown
+    since it was read, whether its agent has heard of that or not."""
     short = view.short_of(view.surely_committed)
+    holdings = {r.member_id: r.holding for r in view.kin} | {view.my_id: view.holding}
     for voters in view.voter_sets:
+        if [holdings.get(v.member_id) for v in voters] == [Holding.RUNNING]:
+            continue
         left = {v.member_id: v.name for v in voters if not _lost(view, v, also)}
         reach = max((view.logs.get(member, 0) for member in left), default=0)
         longer = {r.name for r in view.kin if r.last_index > reach}

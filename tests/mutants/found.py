@@ -2185,4 +2185,11 @@ FOUND = (
         "data.committed",
         "tests/core/test_other_histories.py::test_a_sound_log_that_gave_a_recovery_less_than_it_holds_is_of_no_other_history",
     ),
+    mutant(
+        "found: an only voter that runs goes by an old reading",
+        "eco/core/survivors.py",
+        "== [Holding.RUNNING]:",
+        "== []:",
+        "tests/sim/test_chaos.py::test_an_only_voter_that_answers_its_agent_too_slowly_is_not_taken_for_set_back",
+    ),
 )

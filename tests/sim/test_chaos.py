@@ -97,6 +97,14 @@ def test_an_impatient_person_has_nothing_founded_over_a_founder_that_was_waylaid
     assert play(plan).founded > 1
 
 
+def test_an_only_voter_that_answers_its_agent_too_slowly_is_not_taken_for_set_back() -> None:
+    """All that is known of its log was read before its start, and its learner tells of more."""
+    plan = drawn(74)
+
+    assert (plan.names, plan.faults[0].kind) == ("ab", "slow_network")
+    assert play(replace(plan, faults=plan.faults[:5])).founded > 1
+
+
 @pytest.mark.parametrize(("fault", "dice"), [("orphan", 0), ("bereave", 2), ("strand", 5)])
 def test_a_play_awaits_the_best_that_is_left_while_that_is_not_to_be_had(fault: str, dice: int) -> None:
     """Old data that cannot be read, a lender that is hindered, a learner's disk: going without is convicted."""
