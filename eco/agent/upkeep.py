@@ -9,10 +9,12 @@ from eco.agent.alarms import Alarms
 from eco.agent.comparing import Comparing
 from eco.agent.stirring import Stirring
 from eco.agent.syncs import asked, watch_syncs
+from eco.agent.tails import Tails
 from eco.config.amounts import DAY
 from eco.core.instants import instant
 from eco.core.model import DATABASE, MEMBER, Running
 from eco.core.view import view_of
+from eco.etcd import wal
 from eco.tls import contexts
 
 if TYPE_CHECKING:
@@ -33,6 +35,9 @@ class Gauges(Protocol):
     def filling(self) -> str:
         """What fills its database, as a clause; "" where that is not known. It may block."""
 
+    def outlasted(self, term: int, index: int) -> int:
+        """As `eco.etcd.wal.outlasted`, of its log. It may block."""
+
     async def syncs(self, instance: Instance) -> tuple[float, float] | None:
         """The seconds that all syncs of its log have taken, and their number; None where it does not say."""
 
@@ -47,13 +52,14 @@ class Chores:
         self._alarms = Alarms(world.api, world.now, changed, gauges.filling)
         self._comparing = Comparing(world.api, world.care, config.compare_interval, world.now, changed)
         self._stirring = Stirring(world.api)
+        self._tails = Tails(world.care, gauges.outlasted, changed)
         self._last: Observation | None = None
         self._full = False
 
     def run(self) -> tuple[Coroutine[Any, Any, None], ...]:
         """All of them, each for ever."""
         syncs = watch_syncs(self._world.care, self._syncs)
-        return self._alarms.run(), self._comparing.run(), self._stirring.run(), syncs
+        return self._alarms.run(), self._comparing.run(), self._stirring.run(), self._tails.run(), syncs
 
     def seen(self, o: Observation, backups: Backups) -> None:
         """A new look."""
@@ -68,6 +74,7 @@ class Chores:
         self._alarms.seen(o)
         self._comparing.seen(o)
         self._stirring.seen(o)
+        self._tails.seen(o)
 
     def told(self) -> tuple[str, ...]:
         """What a person should know."""
@@ -82,7 +89,7 @@ class Chores:
 
 
 class LocalGauges:
-    """`Gauges`, from the database's file and etcd's metrics."""
+    """`Gauges`, from the data directory and etcd's metrics."""
 
     def __init__(self, world: World, config: Config) -> None:
         self._world = world
@@ -93,6 +100,10 @@ class LocalGauges:
         from eco.etcd.filling import filling  # noqa: PLC0415 - only a database that is nearly full needs it
 
         return filling(self._config.etcd.data_dir / MEMBER / DATABASE)
+
+    def outlasted(self, term: int, index: int) -> int:
+        """As `Gauges.outlasted`."""
+        return wal.outlasted(self._config.etcd.data_dir / MEMBER / "wal", term, index)
 
     async def syncs(self, instance: Instance) -> tuple[float, float] | None:
         """As `Gauges.syncs`."""

@@ -49,16 +49,6 @@ class Lack(Struct, frozen=True):
     most: bool = False
 
 
-class Opening(Struct, frozen=True):
-    """The first raft index that the etcd with this process id was seen to have committed as the leader of a term, 0 for
-    none yet, and the revision then."""
-
-    pid: int = 0
-    term: int = 0
-    index: int = 0
-    revision: int = 0
-
-
 CHARTER = "the charter of generation"
 """How `Cautions.stored` begins where the store was seen to have one."""
 
@@ -145,8 +135,6 @@ class Memory(Struct, frozen=True):
     """As the leader's agent: the one instance that takes no part while all others do, and since when."""
     led_since: float | None = None
     """Since when my member has led."""
-    opening: Opening = Opening()
-    """Where the term began in which it has led last."""
     setup: Setup | None = None
     """What etcd would be started with, where that is another setup than what it runs with; `setup_since` is since
     when it has been this one."""

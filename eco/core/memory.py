@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
 
-from eco.core import forgetting, setback
+from eco.core import forgetting
 from eco.core.cautions import cautioned
 from eco.core.claims import RELAPSES
 from eco.core.model import Running
@@ -68,7 +68,6 @@ def remember(view: View, memory: Memory, policy: Policy) -> Memory:
             memory.leader_agent_silent_since, view.o.now, so=view.serving and not _leader_agent_lives(view)
         ),
         led_since=_since(memory.led_since, view.o.now, so=view.leading),
-        opening=setback.opening(view, memory),
         slow_since=_since(memory.slow_since, view.o.now, so=is_slow(view, policy)),
         adrift_since=_since(memory.adrift_since, view.o.now, so=view.adrift),
         apart_since=_since(memory.apart_since, view.o.now, so=view.elsewhere != ()),

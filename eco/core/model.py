@@ -723,6 +723,17 @@ class Comparison(Struct, frozen=True):
     digests: Mapping[Id, str]
 
 
+class Tail(Struct, frozen=True):
+    """The end of a peer's log: it calls the raft index `until` committed, and has no later term than `term`. From
+    `begins` on the cluster has other entries; 0 where that is not known."""
+
+    holder: str
+    generation: int
+    term: int
+    until: int
+    begins: int = 0
+
+
 class Upkeep(Struct, frozen=True):
     """What the work beside the loop does for my etcd, and has found out about it.
 
@@ -733,6 +744,7 @@ class Upkeep(Struct, frozen=True):
     when the newest snapshot was last known to hold everything, on the observation's clock; `saves`: there are any;
     `saving`: this node is taking one.
     `passed` is a snapshot that goes further than the very cluster that it was taken of, by its index or its term.
+    `tail` is the longest that the cluster was found to lack, by its log.
     `contested`: somebody else counts in the registry as the leader's agent, while I am that. `suspects` are the members
     whose data is in doubt; `judges`: by my own comparison, since I lead, the last of which that came to a result
     was at `judged_at`. `unwritable`: why the store did not take the last write that I tried in this outage.
@@ -748,6 +760,7 @@ class Upkeep(Struct, frozen=True):
     saving: bool = False
     saved: float | None = None
     passed: Snapshot | None = None
+    tail: Tail | None = None
     contested: bool = False
     judges: bool = False
     judged_at: float = 0.0

@@ -11,12 +11,11 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from eco.core.decision import Opening
-from eco.core.model import Data, Holding, Loss, Running
+from eco.core.model import Data, Holding, Loss, Tail
 
 if TYPE_CHECKING:
     from eco.core.decision import Memory
-    from eco.core.model import Disk, Report
+    from eco.core.model import Disk, MemberStatus, Report
     from eco.core.view import View
 
 
@@ -36,47 +35,56 @@ def suffered(view: View, memory: Memory) -> Loss | None:
     began_short = lack.index if lack.most and lack.generation == charter.number else 0
     reached = max(_reached(view, charter.number), began_short)
     later = [index for term, index in _ends(view, charter.number) if (term, index) > (now.term, now.raft_index)]
-    alone, holder = _left_behind(view, memory)
-    later += [alone] if alone else []
+    tail = view.o.upkeep.tail
+    if tail is not None and not _is_told(view, tail):
+        return _of_tail(tail, now, max([reached, *later]))
     reached = max([reached, *later])
     if reached <= now.raft_index and not (began_short or later):  # it may have written more since
         return None
+    return Loss(min(now.raft_index, reached - 1), now.revision, _went(reached, now.revision), until=reached)
+
+
+def _went(reached: int, revision: int) -> str:
     went = f"the cluster had come to raft index {reached}, and went on from an earlier one: its disks were set back"
-    index, revision = (memory.opening.index, memory.opening.revision) if alone else (now.raft_index, now.revision)
-    says = f"{went}; what was written after revision {revision}, or before, may not be there any more"
-    says += f"; {holder} has it up to raft index {alone}, and sets that aside in eco/old/" if alone else ""
-    return Loss(min(index, reached - 1), revision, says, until=reached)
+    return f"{went}; what was written after revision {revision}, or before, may not be there any more"
 
 
-def opening(view: View, memory: Memory) -> Opening:
-    """What to remember as `Memory.opening`. A leader confirms no read before it has committed an entry of its own term:
-    so the index that it tells at the look after that is of one."""
-    process, known = view.o.process, memory.opening
-    if not view.leading or view.mine is None or not isinstance(process, Running):
-        return known
-    now = view.mine.mine
-    if (known.pid, known.term) != (process.pid, now.term):
-        return Opening(process.pid, now.term)
-    return known if known.index else Opening(process.pid, now.term, now.raft_index, now.revision)
+def _of_tail(tail: Tail, now: MemberStatus, reached: int) -> Loss:
+    """No entry makes more than one revision."""
+    reached, kept = max(reached, tail.until), tail.begins - 1
+    revision = max(now.revision - (now.raft_index - kept), 1)
+    has = f"{tail.holder} has it up to raft index {tail.until}, and sets that aside in eco/old/"
+    return Loss(kept, revision, f"{_went(reached, revision)}; {has}", until=reached)
 
 
-def _left_behind(view: View, memory: Memory) -> tuple[int, str]:
-    """The highest raft index that a peer has committed in another history than the one I lead, and its name; 0 for
-    none. What is registered is not told again, by data that has no number yet and goes by the newest."""
-    term, index = memory.opening.term, memory.opening.index
+def tails(view: View) -> list[Tail]:
+    """What is to be compared with the log that I lead, the longest first: the sound logs of earlier terms. One is of
+    another history where mine has a later term at an index that it calls committed, as with `_contradicts`."""
+    if not view.leading or view.mine is None or view.adrift:
+        return []
     sound = (r for r in view.kin if r.holding in {Holding.HOLDING, Holding.RUNNING} and not r.guest)
-    furthest = max(((r.committed, r.name) for r in sound if _contradicts(r, term, index)), default=(0, ""))
-    told = view.charter.loss if view.charter is not None else None
-    return (0, "") if told is not None and told.until == furthest[0] else furthest
+    ends = (Tail(r.name, r.generation, r.last_term, _committed(r)) for r in sound)
+    earlier = (tail for tail in ends if 0 < tail.term < view.mine.mine.term and tail.until)
+    return sorted((tail for tail in earlier if not _is_told(view, tail)), key=lambda tail: (-tail.until, tail.holder))
 
 
-def _contradicts(data: Disk | Report, term: int, index: int) -> bool:
+def _is_told(view: View, tail: Tail) -> bool:
+    """What is registered is not told again, by data that has no number yet and goes by the newest."""
+    charter = view.charter
+    if charter is None:
+        return False
+    return tail.generation != charter.number or (charter.loss is not None and charter.loss.until == tail.until)
+
+
+def _committed(data: Disk | Report) -> int:
+    """Its term speaks for no entry beyond the last index: a report may end where a recovery has got to with the log."""
+    return min(data.committed, data.last_index)
+
+
+def _contradicts(disk: Disk, term: int, index: int) -> bool:
     """Whether a log of earlier terms calls an index committed at which the cluster has an entry of this term. In one
-    history none does, however old the word of either is: a leader has all that was committed (Raft 5.4).
-
-    The term speaks for no entry beyond the last index: a report may end where a recovery has got to with the log.
-    """
-    return 0 < data.last_term < term and 0 < index <= min(data.committed, data.last_index)
+    history none does, however old the word of either is: a leader has all that was committed (Raft 5.4)."""
+    return 0 < disk.last_term < term and 0 < index <= _committed(disk)
 
 
 def unborn(view: View) -> bool:

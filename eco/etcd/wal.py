@@ -267,6 +267,27 @@ def term_at(directory: Path, index: int) -> int:
     return marked if marked and commit >= index else found
 
 
+def outlasted(directory: Path, term: int, index: int) -> int:
+    """The first index, up to this committed one, whose entry is of a later term; 0 where the log has none.
+
+    It is read from the segment on that holds `index`, until it calls that committed; etcd may be writing it. What a
+    leader's snapshot has replaced does not count. Raises `OSError`.
+    """
+    first = commit = 0
+    for kind, data in _records(directory, index):
+        if kind == ENTRY:
+            of, at = position(data)
+            if not 0 < first < at:
+                first = at if of > term else 0
+        elif kind == SNAPSHOT and _numbers(data, 2)[0] > commit:
+            first = 0
+        elif kind == STATE:
+            _, _, commit = _numbers(data, 3)
+            if commit >= index:
+                break
+    return first if first <= index else 0
+
+
 def _records(directory: Path, since: int) -> Iterator[tuple[int, bytes]]:
     """Type and data of the records from the segment on that holds this entry; of a broken one, what comes before."""
     for path in segments(directory, since=since):

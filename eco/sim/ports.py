@@ -468,6 +468,14 @@ class StageGauges(Port):
         """As `Gauges.filling`: there are no keys on the stage."""
         return ""
 
+    def outlasted(self, term: int, index: int) -> int:
+        """As `Gauges.outlasted`."""
+        files = self._machine.volume.files
+        first, entry = 0, files.log if files is not None else None
+        while entry is not None and entry.term > term:
+            first, entry = entry.index, entry.before
+        return first if first <= index else 0
+
     async def syncs(self, instance: Instance) -> tuple[float, float] | None:
         """As `Gauges.syncs`: one more since the last question."""
         del instance

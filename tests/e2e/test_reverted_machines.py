@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 import pytest
 
 from tests.e2e.gateway import NoAnswerError
-from tests.e2e.patience import eventually, throughout
+from tests.e2e.patience import eventually
 from tests.e2e.recovery import QUICK, destroy, power_off, revive, snapshots
 
 if TYPE_CHECKING:
@@ -163,9 +163,9 @@ def test_images_of_before_two_were_replaced_do_not_elect_each_other(new_fleet: C
     assert len(fleet["a"].etcd.everything("k/")) == 201
 
 
-@pytest.mark.parametrize("since", [0, pytest.param(100, marks=pytest.mark.long)])
+@pytest.mark.parametrize(("alone", "since"), [(50, 0), pytest.param(1, 100, marks=pytest.mark.long)])
 def test_who_alone_has_the_last_writes_and_comes_late_ends_no_leader(
-    new_fleet: Callable[..., Fleet], since: int
+    new_fleet: Callable[..., Fleet], alone: int, since: int
 ) -> None:
     """No record tells of them. Its etcd would answer the leader's with an index that that has never had, or would never
     be brought in line."""
@@ -178,8 +178,9 @@ def test_who_alone_has_the_last_writes_and_comes_late_ends_no_leader(
     paused = harmed.pause_etcd()
     shutil.copytree(harmed.data / "member", image(harmed))
     harmed.resume_etcd(paused)
-    for number in range(50):
+    for number in range(alone):
         whole.etcd.put(f"k/abandoned/{number}", "1")
+    whole.etcd.put("the log notes with this that those were committed", "1")
     power_off([whole, harmed])
     shutil.rmtree(harmed.data / "member")
     image(harmed).rename(harmed.data / "member")
@@ -187,7 +188,6 @@ def test_who_alone_has_the_last_writes_and_comes_late_ends_no_leader(
         alive.unlink()
     fleet.start(harmed.name, behind.name)
     leader = fleet.leader()
-    throughout(leader.is_serving, 4, "its agent sees where the term begins")
     for number in range(since):
         leader.etcd.put(f"k/since/{number}", "1")
 
@@ -197,4 +197,4 @@ def test_who_alone_has_the_last_writes_and_comes_late_ends_no_leader(
     assert f"{whole.name} has" in fleet.founded()[1]["loss"]["says"]
     assert whole.etcd.everything("k/").keys() == {"k/old", *(f"k/since/{number}" for number in range(since))}
     (kept,) = (whole.data / "eco" / "old").rglob("*.wal")
-    assert b"k/abandoned/49" in kept.read_bytes()
+    assert f"k/abandoned/{alone - 1}".encode() in kept.read_bytes()

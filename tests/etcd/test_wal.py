@@ -128,6 +128,36 @@ def test_a_log_tells_whose_it_is_and_how_far_it_reaches(tmp_path: Path) -> None:
     assert log == Log("a", "c", last_term=2, last_index=100, term=2, vote="a", commit=99)
 
 
+@pytest.mark.parametrize(("term", "index", "first"), [(2, 5, 0), (2, 6, 6), (2, 9, 6), (3, 7, 0), (3, 9, 8), (4, 9, 0)])
+def test_a_log_tells_where_it_leaves_a_term(tmp_path: Path, term: int, index: int, first: int) -> None:
+    writer = Writer()
+    for at, of in enumerate((2, 2, 2, 2, 2, 3, 3, 4, 4), 1):
+        writer.entry(of, at)
+        writer.state(of, 0xA, at - 1)
+
+    assert wal.outlasted(writer.save(tmp_path), term, index) == first
+
+
+@pytest.mark.parametrize("by", ["entries", "entries in the next segment", "a snapshot"])
+def test_a_later_term_that_came_to_nothing_outlasts_no_earlier_one(tmp_path: Path, by: str) -> None:
+    """Raft's figure 8."""
+    writer = Writer()
+    writer.entry(2, 1)
+    writer.entry(3, 2)
+    writer.state(3, 0xA, 1)
+    if by == "entries in the next segment":
+        writer.cut()
+    if by == "a snapshot":
+        writer.mark(3, 4)
+    else:
+        writer.entry(2, 2)
+        writer.entry(4, 3)
+    writer.state(4, 0xB, 3)
+    writer.entry(4, 4)
+
+    assert wal.outlasted(writer.save(tmp_path), 2, 2) == 0
+
+
 def test_a_later_entry_replaces_the_tail_it_overlaps(tmp_path: Path) -> None:
     writer = Writer()
     for index in range(1, 11):

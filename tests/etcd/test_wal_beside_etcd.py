@@ -56,6 +56,9 @@ class Etcd:
             assert (*wal.position(entry), crc32(entry[len(entry) - size :])) == (term, index, crc)
         for term, index, *_ in {each[0]: each for each in entries}.values():
             assert wal.term_at(directory, index) == term
+            if mark["index"] == 0 and index <= log.commit:
+                assert wal.outlasted(directory, term, index) == 0
+                assert 0 < wal.outlasted(directory, term - 1, index) <= index
         return log
 
 

@@ -2167,8 +2167,8 @@ FOUND = (
     mutant(
         "found: what a late disk alone has is not told",
         "eco/core/setback.py",
-        "later += [alone] if alone else []",
-        "later += []",
+        "if tail is not None and not _is_told(view, tail):",
+        "if False:",
         "tests/sim/test_lost_tails.py::test_who_comes_too_late_keeps_what_it_alone_has_and_that_is_told",
     ),
     mutant(
@@ -2183,7 +2183,7 @@ FOUND = (
         "eco/core/setback.py",
         "min(data.committed, data.last_index)",
         "data.committed",
-        "tests/core/test_other_histories.py::test_a_sound_log_that_gave_a_recovery_less_than_it_holds_is_of_no_other_history",
+        "tests/agent/test_agent_tails.py::test_a_sound_log_that_gave_a_recovery_less_than_it_holds_is_of_no_other_history",
     ),
     mutant(
         "found: an only voter that runs goes by an old reading",
@@ -2191,5 +2191,12 @@ FOUND = (
         "== [Holding.RUNNING]:",
         "== []:",
         "tests/sim/test_chaos.py::test_an_only_voter_that_answers_its_agent_too_slowly_is_not_taken_for_set_back",
+    ),
+    mutant(
+        "found: a term that came to nothing is another history",
+        "eco/etcd/wal.py",
+        "elif kind == SNAPSHOT and _numbers(data, 2)[0] > commit:",
+        "elif False:",
+        "tests/etcd/test_wal.py::test_a_later_term_that_came_to_nothing_outlasts_no_earlier_one",
     ),
 )

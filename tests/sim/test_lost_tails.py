@@ -89,3 +89,28 @@ def test_who_comes_too_late_keeps_what_it_alone_has_and_that_is_told(
         assert generations(stage) == [1, 2]
 
     told("abc", story, throw=throw)
+
+
+@pytest.mark.parametrize("elections", [0, 1])
+@pytest.mark.parametrize("throw", range(2))
+def test_a_few_last_writes_are_told_of_whoever_leads_by_then(throw: int, elections: int) -> None:
+    async def story(stage: Stage) -> None:
+        lacking, whole = await lose_a_tail(stage, entries=1)
+        set_back(stage, {name: stage.machines[name].volume for name in lacking})
+        fork = max(log.index for name in lacking if (files := stage.machines[name].volume.files) and (log := files.log))
+        for _ in range(1 + elections):
+            off(stage)
+            on(stage, lacking)
+            await stage.until(lambda _: stage.scene().count("SERVING") == 2, WELL, "the others serve")
+            await stage.for_seconds(20)
+
+        on(stage, whole)
+
+        await stage.until(founded(2), 10, "registered anew")
+        await stage.until(healthy("abc"), WELL, "well")
+        loss = stage.judge.charters[2].loss
+        assert loss is not None
+        assert (loss.index, f"{whole} ha" in loss.says) == (fork, True)
+        assert len(stage.machines[whole].volume.asides) == 1
+
+    told("abc", story, throw=throw)

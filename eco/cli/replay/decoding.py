@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Any, TypeVar, cast
 import msgspec
 
 from eco.agent.journal import as_json
-from eco.core.decision import Cautions, Lack, Memory, Opening, Situation
+from eco.core.decision import Cautions, Lack, Memory, Situation
 from eco.core.model import (
     ArchiveView,
     Cluster,
@@ -190,7 +190,6 @@ _MEMORY: dict[str, Read] = {
     "ticket": _plain(str),
     "aloof": _plain(tuple[str, float] | None),
     "led_since": _plain(float | None),
-    "opening": _plain(Opening),
     "setup": _plain(Setup | None),
     "setup_since": _plain(float),
     "outdated": _plain(str),

@@ -1,0 +1,117 @@
+"""A log that has committed what the leader's lacks; and those that only look so. The leader's is a file."""
+
+from __future__ import annotations
+
+from functools import partial
+from typing import TYPE_CHECKING
+
+import pytest
+from msgspec.structs import replace
+
+from eco.agent.care import Care
+from eco.agent.tails import Tails
+from eco.core.model import Holding, Loss, Origin
+from eco.core.sight import Known
+from eco.core.steps import Adopt
+from eco.etcd import wal
+from tests.core.scenes import founding, made_ready, mine, says, scene
+from tests.core.test_news import led
+from tests.core.test_traces import settled
+from tests.etcd.test_wal import Writer
+from tests.status.worlds import page_of
+
+if TYPE_CHECKING:
+    from pathlib import Path
+
+    from eco.core.model import Observation, Report
+    from eco.core.steps import Step
+
+AHEAD = says("b", Holding.HOLDING, (1, 60), committed=60)
+"""The leader has term 2, and has committed 50."""
+
+
+def written(directory: Path, opening: int = 50) -> Path:
+    """The leader's log, whose term begins at this index."""
+    writer = Writer()
+    for index in range(1, 51):
+        writer.entry(1 if index < opening else 2, index)
+        writer.state(2, 0xA, index - 1)
+    return writer.save(directory)
+
+
+async def compared(o: Observation, log: Path) -> Step:
+    care = Care()
+    tails = Tails(care, partial(wal.outlasted, log), lambda: None)
+    tails.seen(o)
+    await tails.turn()
+    return settled(replace(o, upkeep=care.facts)).step
+
+
+@pytest.mark.parametrize(
+    ("report", "lost"),
+    [
+        pytest.param(AHEAD, True, id="beyond the leader"),
+        pytest.param(replace(AHEAD, committed=50), True, id="at its own entry"),
+        pytest.param(replace(AHEAD, holding=Holding.RUNNING), True, id="started, and never served"),
+        pytest.param(replace(AHEAD, committed=49), False, id="a tail that nobody followed"),
+        pytest.param(replace(AHEAD, last_term=2), False, id="its word is younger than the leader's"),
+        pytest.param(replace(AHEAD, last_term=0), False, id="no term"),
+        pytest.param(replace(AHEAD, holding=Holding.DAMAGED), False, id="damaged"),
+        pytest.param(replace(AHEAD, guest=True), False, id="a copy"),
+        pytest.param(replace(AHEAD, forced=True), False, id="forced"),
+        pytest.param(replace(AHEAD, cluster_id="c9"), False, id="another cluster"),
+    ],
+)
+async def test_only_what_cannot_be_in_one_history_is_registered(report: Report, tmp_path: Path, *, lost: bool) -> None:
+    step = await compared(led("b", reports={"b": report}), written(tmp_path))
+
+    assert isinstance(step, Adopt) == lost
+
+
+async def test_a_sound_log_that_gave_a_recovery_less_than_it_holds_is_of_no_other_history(tmp_path: Path) -> None:
+    """Its report names the term of the last entry that came of it, and all that the whole log calls committed."""
+    side, restored = made_ready()
+    restored = replace(restored, term=1, index=30, dropped="etcd dies of entry 31")
+    frozen = scene(mine((2, 50), committed=50, pledge=2, side=side, restored=restored), {"b": None, "c": None})
+    report = page_of(frozen, served_at=None).report
+
+    step = await compared(led("b", reports={"b": replace(report, name="b", member_id="mb")}), written(tmp_path))
+
+    assert not isinstance(step, Adopt)
+
+
+async def test_what_was_written_since_covers_nothing_up(tmp_path: Path) -> None:
+    o = led("b", reports={"b": replace(AHEAD, committed=21)})
+    assert isinstance(o.mine, Known)
+    o = replace(o, mine=Known(replace(o.mine.value, mine=replace(o.mine.value.mine, revision=40))))
+
+    step = await compared(o, written(tmp_path, opening=21))
+
+    assert isinstance(step, Adopt)
+    assert step.loss is not None
+    assert (step.loss.index, step.loss.revision, step.loss.until) == (20, 10, 21)
+
+
+async def test_a_peer_that_is_slow_to_start_costs_one_reading(tmp_path: Path) -> None:
+    o, log = led("b", reports={"b": replace(AHEAD, committed=49)}), written(tmp_path / "wal")
+    tails = Tails(Care(), partial(wal.outlasted, log), lambda: None)
+    tails.seen(o)
+    await tails.turn()
+
+    log.rename(tmp_path / "away")
+    tails.seen(o)
+    await tails.turn()
+
+    tails.seen(led("b", reports={"b": AHEAD}))
+    with pytest.raises(FileNotFoundError):
+        await tails.turn()
+
+
+async def test_data_without_a_number_is_told_of_once(tmp_path: Path) -> None:
+    """It goes by the newest charter of its cluster."""
+    o = led("b", reports={"b": replace(AHEAD, generation=2)})
+    assert isinstance(o.registry, Known)
+    again = replace(founding(), number=2, origin=Origin.ADOPTED, loss=Loss(50, 9, "", until=60))
+    o = replace(o, registry=Known(replace(o.registry.value, charters=(founding(), again))))
+
+    assert not isinstance(await compared(o, written(tmp_path)), Adopt)
