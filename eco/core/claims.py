@@ -140,6 +140,8 @@ def _awaited(view: View, voter: Voter) -> str:
     if report is not None and report.holding is Holding.LATE:
         unread = "it cannot read its data directory, where everything may still be: mend what it names"
         empty = "its directory is empty, and perhaps not mounted yet"
+        if report.incarnation == voter.incarnation:
+            empty = "its stamp is there without its data"
         return f"{voter.name} ({empty if report.incarnation else unread})"
     if report is not None:
         loose = f"{report.situation}, its data is not frozen for number {view.next_number}"

@@ -43,7 +43,7 @@ from eco.etcd.durable import Durable, exists, explained, is_dir
 from eco.etcd.holdings import Holdings, is_locked
 from eco.etcd.ids import founder_id
 from eco.etcd.volume import identity
-from eco.formats import dump, parse
+from eco.formats import Newer, dump, parse
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -147,7 +147,12 @@ class EtcdDirectory:
         stamp that is not one: then nothing is changed.
         """
         self._hold()
-        stamp = self._stamp()
+        try:
+            stamp = self._stamp()
+        except Newer:
+            raise
+        except Corrupt as fault:
+            raise Corrupt(f"{fault}; move that file away, and nothing else: the log tells whose data it is") from fault
         if not running:
             self._holdings.check_links(used=stamp is not None and stamp.started)
         data, found = self._holdings.look(running=running, whole=stamp is not None and stamp.pledge is not None)

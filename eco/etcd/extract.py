@@ -417,6 +417,6 @@ def _sentence(how: How, log: wal.Log, kept: int) -> str:
 def _losses(dropped: tuple[int, int | None] | None, log: wal.Log) -> Iterator[str]:
     match dropped:
         case (first, None):
-            yield f"whatever came from entry {first} on is lost, and nobody knows how much that was: {log.damage}"
+            yield f"whatever came from entry {first} on is lost, and nobody knows how much, if any: {log.damage}"
         case (first, last):
             yield f"entries {first} to {last} are dropped"

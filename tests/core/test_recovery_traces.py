@@ -489,6 +489,13 @@ def test_what_was_restored_for_a_burnt_number_is_not_founded_for_the_next() -> N
 # ---------------------------------------------------------------- 22, 23, 24: births, orders, rosters
 
 
+def test_a_voter_whose_stamp_is_there_is_not_called_unmounted() -> None:
+    late = nothing("c", holding=Holding.LATE, incarnation="ic")
+    o = scene(bare(), {"b": nothing("b"), "c": late}, snapshots=(SNAPSHOT,))
+
+    holds_for(o, "awaiting c", "its stamp is there without its data")
+
+
 def test_two_wiped_voters_and_a_late_one_are_not_restored_from_a_snapshot() -> None:
     """22. The late one may hold everything that was acknowledged."""
     late = nothing("c", holding=Holding.LATE, volume="root")

@@ -96,9 +96,10 @@ def test_what_is_no_stamp_is_said_and_left_alone(raw: bytes, data: EtcdDirectory
     file.write_bytes(raw)
     fill(data.path)
 
-    with pytest.raises(Corrupt, match=r"stamp\.json"):
+    with pytest.raises(Corrupt, match=r"stamp\.json") as said:
         data.look(running=False)
 
+    assert ("move that file away" in str(said.value)) == (b"99" not in raw)
     assert file.read_bytes() == raw
     assert len(kept(data.path / "member")) == 1
 

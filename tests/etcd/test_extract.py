@@ -940,7 +940,7 @@ def test_every_loss_is_told_in_words(tmp_path: Path) -> None:
 
     assert (whole.dropped, committed.dropped, raw.dropped) == (None, (13, 20), (26, None))
     assert "entries 13 to 20 are dropped; etcd fails" in committed.because
-    assert "whatever came from entry 26 on is lost, and nobody knows how much that was: it is broken" in raw.because
+    assert "whatever came from entry 26 on is lost, and nobody knows how much, if any: it is broken" in raw.because
 
 
 # ------------------------------------------------------------------ killed anywhere
