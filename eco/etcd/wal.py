@@ -270,8 +270,8 @@ def term_at(directory: Path, index: int) -> int:
 def outlasted(directory: Path, term: int, index: int) -> int:
     """The first index, up to this committed one, whose entry is of a later term; 0 where the log has none.
 
-    It is read from the segment on that holds `index`, until it calls that committed; etcd may be writing it. What a
-    leader's snapshot has replaced does not count. Raises `OSError`.
+    It is read from the segment on that holds `index`, until it calls that committed; etcd may be writing it. What is
+    found there may have begun in an earlier one. What a leader's snapshot has replaced does not count. Raises `OSError`.
     """
     first = commit = 0
     for kind, data in _records(directory, index):
@@ -285,7 +285,7 @@ def outlasted(directory: Path, term: int, index: int) -> int:
             _, _, commit = _numbers(data, 3)
             if commit >= index:
                 break
-    return first if first <= index else 0
+    return (outlasted(directory, term, first - 1) or first) if 0 < first <= index else 0
 
 
 def _records(directory: Path, since: int) -> Iterator[tuple[int, bytes]]:

@@ -158,6 +158,18 @@ def test_a_later_term_that_came_to_nothing_outlasts_no_earlier_one(tmp_path: Pat
     assert wal.outlasted(writer.save(tmp_path), 2, 2) == 0
 
 
+def test_a_term_is_left_where_it_is_however_many_segments_ago(tmp_path: Path) -> None:
+    writer = Writer()
+    for at, of in enumerate((2, 2, 2, 3, 3, 3, 3, 4), 1):
+        writer.entry(of, at)
+        writer.state(of, 0xA, at)
+        if at % 2 == 0:
+            writer.cut()
+
+    assert wal.outlasted(writer.save(tmp_path), 2, 8) == 4
+    assert wal.outlasted(writer.save(tmp_path / "purged", first=2), 2, 8) == 5
+
+
 def test_a_later_entry_replaces_the_tail_it_overlaps(tmp_path: Path) -> None:
     writer = Writer()
     for index in range(1, 11):
