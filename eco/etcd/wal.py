@@ -250,7 +250,7 @@ def term_at(directory: Path, index: int) -> int:
     """
     found = marked = commit = 0
     spans: dict[int, range] = {}  # the indices of each term's entries
-    for kind, data in _records(directory, index):
+    for kind, _, data in _records(directory, index):
         if kind == ENTRY:
             term, at = position(data)
             spans[term] = range(min(at, spans[term].start) if term in spans else at, at + 1)
@@ -271,10 +271,15 @@ def outlasted(directory: Path, term: int, index: int) -> int:
     """The first index, up to this committed one, whose entry is of a later term; 0 where the log has none.
 
     It is read from the segment on that holds `index`, until it calls that committed; etcd may be writing it. What is
-    found there may have begun in an earlier one. What a leader's snapshot has replaced does not count. Raises `OSError`.
+    found there may have begun in an earlier one. What a leader's snapshot has replaced does not count, nor what a
+    record may have that fails its checksum. Raises `OSError`.
     """
     first = commit = 0
-    for kind, data in _records(directory, index):
+    for record in _linked(_records(directory, index)):
+        if record is None:
+            first = 0
+            continue
+        kind, data = record
         if kind == ENTRY:
             of, at = position(data)
             if not 0 < first < at:
@@ -288,13 +293,12 @@ def outlasted(directory: Path, term: int, index: int) -> int:
     return (outlasted(directory, term, first - 1) or first) if 0 < first <= index else 0
 
 
-def _records(directory: Path, since: int) -> Iterator[tuple[int, bytes]]:
-    """Type and data of the records from the segment on that holds this entry; of a broken one, what comes before."""
+def _records(directory: Path, since: int) -> Iterator[tuple[int, int, bytes]]:
+    """Type, crc and data of the records from the segment on that holds this entry; of a broken one, what is before."""
     for path in segments(directory, since=since):
         with path.open("rb") as file, suppress(_Broken):
             for frame in _frames(file):
-                kind, _, data = _unpacked(*frame)
-                yield kind, data
+                yield _unpacked(*frame)
 
 
 def position(entry: bytes) -> tuple[int, int]:

@@ -170,6 +170,20 @@ def test_a_term_is_left_where_it_is_however_many_segments_ago(tmp_path: Path) ->
     assert wal.outlasted(writer.save(tmp_path / "purged", first=2), 2, 8) == 5
 
 
+@pytest.mark.parametrize("harm", ["a term has rotted", "an index is half written"])
+def test_what_fails_its_checksum_outlasts_nothing(tmp_path: Path, harm: str) -> None:
+    writer = Writer()
+    writer.entry(2, 129)
+    writer.state(3, 0xA, 128)
+    writer.entry(3, 130)
+    (whole,) = writer.segments
+    rotten = whole.replace(fields(0, 2, 129), fields(0, 6, 129))
+    torn = whole[: whole.index(fields(0, 3, 130)) + len(fields(0, 3, 130)) - 1]
+    writer.segments = [rotten if harm == "a term has rotted" else torn]
+
+    assert wal.outlasted(writer.save(tmp_path), 2, 129) == 0
+
+
 def test_a_later_entry_replaces_the_tail_it_overlaps(tmp_path: Path) -> None:
     writer = Writer()
     for index in range(1, 11):
