@@ -9,6 +9,7 @@ generation of its own, which comes after all of that, and its charter says what 
 
 from __future__ import annotations
 
+from itertools import takewhile
 from typing import TYPE_CHECKING
 
 from eco.core.model import Data, Holding, Loss, Tail
@@ -59,13 +60,17 @@ def _of_tail(tail: Tail, now: MemberStatus, reached: int) -> Loss:
 
 def tails(view: View) -> list[Tail]:
     """What is to be compared with the log that I lead, the longest first: the sound logs of earlier terms. One is of
-    another history where mine has a later term at an index that it calls committed, as with `_contradicts`."""
+    another history where mine has a later term at an index that it calls committed, as with `_contradicts`.
+
+    One that is registered speaks for the shorter ones: a charter names only one, and they would take turns for ever.
+    """
     if not view.leading or view.mine is None or view.adrift:
         return []
     sound = (r for r in view.kin if r.holding in {Holding.HOLDING, Holding.RUNNING} and not r.guest)
     ends = (Tail(r.name, r.generation, r.last_term, _committed(r)) for r in sound)
     earlier = (tail for tail in ends if 0 < tail.term < view.mine.mine.term and tail.until)
-    return sorted((tail for tail in earlier if not _is_told(view, tail)), key=lambda tail: (-tail.until, tail.holder))
+    ranked = sorted(earlier, key=lambda tail: (-tail.until, tail.holder))
+    return list(takewhile(lambda tail: not _is_told(view, tail), ranked))
 
 
 def _is_told(view: View, tail: Tail) -> bool:

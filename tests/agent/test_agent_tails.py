@@ -115,3 +115,13 @@ async def test_data_without_a_number_is_told_of_once(tmp_path: Path) -> None:
     o = replace(o, registry=Known(replace(o.registry.value, charters=(founding(), again))))
 
     assert not isinstance(await compared(o, written(tmp_path)), Adopt)
+
+
+async def test_two_without_a_number_are_not_told_of_in_turns(tmp_path: Path) -> None:
+    shorter = says("c", Holding.HOLDING, (1, 55), committed=55, generation=2)
+    o = led("b", reports={"b": replace(AHEAD, generation=2), "c": shorter})
+    assert isinstance(o.registry, Known)
+    again = replace(founding(), number=2, origin=Origin.ADOPTED, loss=Loss(49, 9, "", until=60))
+    o = replace(o, registry=Known(replace(o.registry.value, charters=(founding(), again))))
+
+    assert not isinstance(await compared(o, written(tmp_path)), Adopt)
