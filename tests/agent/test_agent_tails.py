@@ -10,7 +10,7 @@ from msgspec.structs import replace
 
 from eco.agent.care import Care
 from eco.agent.tails import Tails
-from eco.core.model import Holding, Loss, Origin
+from eco.core.model import Data, Holding, Loss, Origin, Tail, Upkeep
 from eco.core.sight import Known
 from eco.core.steps import Adopt
 from eco.etcd import wal
@@ -80,6 +80,27 @@ async def test_a_sound_log_that_gave_a_recovery_less_than_it_holds_is_of_no_othe
     assert not isinstance(step, Adopt)
 
 
+async def test_what_the_leader_has_not_committed_contradicts_nothing(tmp_path: Path) -> None:
+    """It may be deposed by the time that its log is read."""
+    writer = Writer()
+    writer.entry(1, 50)
+    writer.state(2, 0xA, 50)
+    writer.entry(2, 51)
+
+    assert not isinstance(await compared(led("b", reports={"b": AHEAD}), writer.save(tmp_path)), Adopt)
+
+
+async def test_a_log_that_the_leader_does_not_work_on_is_not_read(tmp_path: Path) -> None:
+    o, care = led("b", reports={"b": AHEAD}), Care()
+    assert isinstance(o.disk, Known)
+    tails = Tails(care, partial(wal.outlasted, written(tmp_path)), lambda: None)
+
+    tails.seen(replace(o, disk=Known(replace(o.disk.value, data=Data.ABSENT))))
+    await tails.turn()
+
+    assert care.facts.tail is None
+
+
 async def test_what_was_written_since_covers_nothing_up(tmp_path: Path) -> None:
     o = led("b", reports={"b": replace(AHEAD, committed=21)})
     assert isinstance(o.mine, Known)
@@ -115,6 +136,17 @@ async def test_data_without_a_number_is_told_of_once(tmp_path: Path) -> None:
     o = replace(o, registry=Known(replace(o.registry.value, charters=(founding(), again))))
 
     assert not isinstance(await compared(o, written(tmp_path)), Adopt)
+
+
+def test_what_was_found_in_one_generation_is_not_told_of_the_next() -> None:
+    o = replace(led(), upkeep=Upkeep(tail=Tail("b", 1, 1, until=60, begins=50)))
+    assert isinstance(o.registry, Known)
+    assert isinstance(settled(o).step, Adopt)
+
+    again = replace(founding(), number=2, origin=Origin.ADOPTED, loss=Loss(49, 9, "", until=70))
+    o = replace(o, registry=Known(replace(o.registry.value, charters=(founding(), again))))
+
+    assert not isinstance(settled(o).step, Adopt)
 
 
 async def test_two_without_a_number_are_not_told_of_in_turns(tmp_path: Path) -> None:

@@ -158,6 +158,19 @@ def test_a_later_term_that_came_to_nothing_outlasts_no_earlier_one(tmp_path: Pat
     assert wal.outlasted(writer.save(tmp_path), 2, 2) == 0
 
 
+def test_a_snapshot_takes_back_nothing_that_was_committed(tmp_path: Path) -> None:
+    """Neither the member's own, nor a leader's that comes later."""
+    writer = Writer()
+    writer.entry(3, 1)
+    writer.entry(3, 2)
+    writer.state(3, 0xA, 1)
+    writer.mark(1, 3)
+    writer.state(3, 0xA, 2)
+    writer.mark(9, 4)
+
+    assert wal.outlasted(writer.save(tmp_path), 2, 2) == 1
+
+
 def test_a_term_is_left_where_it_is_however_many_segments_ago(tmp_path: Path) -> None:
     writer = Writer()
     for at, of in enumerate((2, 2, 2, 3, 3, 3, 3, 4), 1):

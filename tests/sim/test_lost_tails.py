@@ -110,7 +110,7 @@ def test_a_few_last_writes_are_told_of_whoever_leads_by_then(throw: int, electio
         await stage.until(healthy("abc"), WELL, "well")
         loss = stage.judge.charters[2].loss
         assert loss is not None
-        assert (loss.index, f"{whole} ha" in loss.says) == (fork, True)
+        assert (loss.index, f"{whole} has it" in loss.says) == (fork, True)
         assert len(stage.machines[whole].volume.asides) == 1
 
     told("abc", story, throw=throw)
