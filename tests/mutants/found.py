@@ -2199,4 +2199,18 @@ FOUND = (
         "elif False:",
         "tests/etcd/test_wal.py::test_a_later_term_that_came_to_nothing_outlasts_no_earlier_one",
     ),
+    mutant(
+        "found: two late logs are told of in turns",
+        "eco/core/setback.py",
+        "list(takewhile(",
+        "list(filter(",
+        "tests/agent/test_agent_tails.py::test_two_without_a_number_are_not_told_of_in_turns",
+    ),
+    mutant(
+        "found: a loss begins with the segment",
+        "eco/etcd/wal.py",
+        "(outlasted(directory, term, first - 1) or first)",
+        "first",
+        "tests/etcd/test_wal.py::test_a_term_is_left_where_it_is_however_many_segments_ago",
+    ),
 )
