@@ -99,7 +99,8 @@ class Looker:
     _held: object = field(default=None, repr=False)
     """What my disk held when it was last read with no work under way."""
     _outgrown: int = 0
-    """The process id of an etcd that has answered. So it has had a leader, and its log goes further than was read."""
+    """The process id of an etcd that has answered, or serves and turns me away. So it has had a leader, and its log
+    goes further than was read."""
     _listing: _Listing | None = field(default=None, repr=False)
 
     def heard(self, group: Group) -> None:
@@ -276,7 +277,7 @@ class Looker:
             return Unknown("my own address is not known")
         sight = await _sight(deadline, self._own_cluster, (self.world.client_url(instance),), known, deadline)
         process = self.world.child.look()
-        if isinstance(sight, Known) and isinstance(process, Running):
+        if (isinstance(sight, Known) or sight.because.startswith(SHUT_OUT)) and isinstance(process, Running):
             self.world.child.served()
             self._outgrown = process.pid
         return sight

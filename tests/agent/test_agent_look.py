@@ -111,6 +111,24 @@ async def test_the_log_of_an_etcd_that_has_served_goes_further_than_was_read(sit
     assert (seen.value.last_index, seen.value.committed) == (0, 0)
 
 
+async def test_an_etcd_that_serves_and_turns_the_agent_away_has_served(site: Site) -> None:
+    """Else a peer that starts takes its log for one that was set back, and its next end counts as a failed start."""
+    await site.alive("a")
+    a = site.nodes["a"]
+    a.child.end(Exit.CRASHED)
+    await a.look()
+    site.shut.add("a")
+    await a.child.start(a.child.argv, {})
+    told = a.child.told
+
+    assert View(await a.look()).shut_out
+
+    assert a.child.told == told + 1
+    seen = (await a.look()).disk
+    assert isinstance(seen, Known)
+    assert (seen.value.last_index, seen.value.committed) == (0, 0)
+
+
 async def test_ports_are_tried_only_before_a_birth(site: Site) -> None:
     a, b = site.add("ab")
 

@@ -87,7 +87,7 @@ class Site:
     """All nodes and what they share. `effects` are the labels of what was done, in order.
 
     Who is in `mute` accepts connections, as an agent and as an etcd, and never says a word; of whom is in
-    `hung` that is true of etcd alone.
+    `hung` that is true of etcd alone. The etcd of who is in `shut` tells its status to nobody.
     """
 
     home: Path
@@ -98,6 +98,7 @@ class Site:
     effects: list[str] = field(default_factory=list)
     mute: set[str] = field(default_factory=set)
     hung: set[str] = field(default_factory=set)
+    shut: set[str] = field(default_factory=set)
     asked: Counter[str] = field(default_factory=Counter)
     snapshots: list[m.Snapshot] = field(default_factory=list)
     meanwhile: Callable[[], None] = lambda: None
@@ -414,6 +415,8 @@ class Api:
 
     async def status(self, urls: Sequence[str]) -> m.MemberStatus:
         etcd, node = await self._answering(urls)
+        if node.name in self._site.shut:
+            raise Refused("user name is empty")
         learner = etcd.members[node.child.member].is_learner
         index = etcd.index
         return m.MemberStatus(node.child.member, etcd.id, etcd.leader, 1, index, index, 1, learner)
