@@ -95,7 +95,7 @@ class EtcdClient:
     """An `eco.ports.EtcdApi` over gRPC. It belongs to one event loop; all times are seconds.
 
     `tls` is asked before every call: certificates are renewed while the agent runs. `logins` is asked when etcd denies
-    something: the first whose password is right is who we are from then on.
+    something: the first whose password is right is who we are from then on, until that one lacks a right.
     """
 
     def __init__(  # noqa: PLR0913 — one patience for each kind of question

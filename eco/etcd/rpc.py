@@ -68,6 +68,8 @@ _SHUT_OUT = {
 }
 """What etcd says to whom it does not know, or not any more: a simple token ends with its member, a signed one with the
 next change of any user."""
+_NO_RIGHT = "permission denied"
+"""Said to a user that etcd knows."""
 _WRONG_LOGIN = "authentication failed"
 """Said of a user that is not there, and of a wrong password; without a quorum a log-in times out instead."""
 _WAY_IN = (
@@ -110,6 +112,8 @@ class Wire:
         self._open: dict[tuple[str, Tls | None], _Connection] = {}
         self._token = ""
         """The newest."""
+        self._user = ""
+        """Whose that is."""
         self._shut_out = False
         """Whether there was no login, or etcd took none at the last log-in and called one wrong."""
         self._entering = asyncio.Lock()
@@ -131,7 +135,7 @@ class Wire:
             try:
                 return await self._sent(connection, method, message, url, max(end - time.monotonic(), 0.0))
             except Denied as denied:
-                if await self._enter(connection, url, shown, end):
+                if await self._enter(connection, url, shown, denied, end):
                     continue
                 if self._shut_out:
                     raise Denied(f"{denied}; {_WAY_IN}") from denied
@@ -157,9 +161,10 @@ class Wire:
         if token.rpartition(".")[2].isdecimal():
             to.token, self._token = ("" if held == token else held for held in (to.token, self._token))
 
-    async def _enter(self, to: _Connection, url: str, shown: str, end: float) -> bool:
+    async def _enter(self, to: _Connection, url: str, shown: str, denied: Denied, end: float) -> bool:
         """Log in, after `shown` was not good enough; whether it is worth asking again.
 
+        A user that lacks a right is tried last: its password would be taken again and again.
         A learner logs nobody in, but takes the token that a voter gives: it learns of it through the log.
         """
         async with self._entering:
@@ -171,6 +176,8 @@ class Wire:
             self._shut_out |= not logins
             if not logins or now < self._not_before:
                 return False
+            if shown and _NO_RIGHT in str(denied):
+                logins = sorted(logins, key=lambda login: login.user == self._user)
             self._shut_out = False
             self._pause = min(self._pause * 2, LOGIN_PACE) if now < self._not_before + LOGIN_PACE else LOGIN_PAUSE
             self._token = to.token = ""
@@ -184,7 +191,7 @@ class Wire:
                     except (Unavailable, Refused, Corrupt) as fault:
                         self._shut_out |= _WRONG_LOGIN in str(fault)
                     else:
-                        self._shut_out = False
+                        self._shut_out, self._user = False, login.user
                         return True
             return shown != ""
 
@@ -200,8 +207,8 @@ class Wire:
             stream = _Stream(ask(request, metadata=_identity(known)), url, stall)
             try:
                 block = await stream.block()
-            except Denied:
-                if not await self._enter(known, url, shown, time.monotonic() + stall):
+            except Denied as denied:
+                if not await self._enter(known, url, shown, denied, time.monotonic() + stall):
                     raise
                 stream = _Stream(ask(request, metadata=_identity(known)), url, stall)
                 block = await stream.block()

@@ -24,8 +24,9 @@ from eco.registry import Registry
 from eco.status.asked import AclRequest
 from eco.testing import MemoryStore
 from eco.tls.locking import OPEN, Lock
+from tests.acl.test_keeping import may
 from tests.agent.alone import observed
-from tests.etcd.servers import founders, serving
+from tests.etcd.servers import founders, serving, until
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator
@@ -127,6 +128,21 @@ async def test_an_agent_that_is_let_in_again_asks_for_no_password(chief: Chief) 
     with pytest.raises(Denied, match=r"permission denied$"):
         await guest.auth(chief.server.urls, "UserList")
     await guest.close()
+
+
+async def test_an_agent_whose_user_has_lost_its_role_comes_as_root_and_gives_it_back(chief: Chief) -> None:
+    chief.acl, urls = GIVEN, chief.server.urls
+    await chief.turn()
+    await chief.api.auth(urls, "UserRevokeRole", name=AGENT, role=ROOT)
+    chief.access.api = api = EtcdClient(logins=lambda: (*chief.logins(), Login(ROOT, GIVEN.root_password)))
+
+    try:
+        await until(lambda: may(api.auth(urls, "UserList")), 10, "it is let in as root")
+        mended = await chief.access.ask(AclRequest(apply=True))
+    finally:
+        await api.close()
+
+    assert mended.steps == ("give user eco-agent the role root",)
 
 
 async def test_users_are_seen_to_once_for_each_leadership(chief: Chief) -> None:
