@@ -343,7 +343,7 @@ def loss(view: View, side: Side, restored: Restored, source: DataSet | Snapshot)
     archive = archive_of(view) if isinstance(source, Snapshot) else None
     says = f"writes after revision {restored.revision} (raft index {restored.index}) may be lost"
     if seconds is not None:
-        says += f": up to {seconds:.0f} s of them, or more if it served on without the store"
+        says += f": up to {seconds:.0f} s of them, or more if it served on without its agents or the store"
     if isinstance(source, Snapshot) and not until and is_last_word(view, source):
         says += "; after a crash, expect a loss; there is none only if all nodes were stopped in order, the last has"
         says += " logged this as its final snapshot, and none has served since"

@@ -162,8 +162,8 @@ def test_where_every_disk_is_lost_the_newest_snapshot_is_what_is_left() -> None:
 @pytest.mark.parametrize(
     ("heard", "says"),
     [
-        (800, "without the store; the cluster was last heard of at revision 800, 2026-01-01T12:00:30Z"),
-        (400, "would be lost: up to 90 s of them, or more if it served on without the store"),
+        (800, "or the store; the cluster was last heard of at revision 800, 2026-01-01T12:00:30Z"),
+        (400, "would be lost: up to 90 s of them, or more if it served on without its agents or the store"),
     ],
 )
 def test_a_sign_of_life_that_is_older_than_the_snapshot_does_not_seem_to_say_that_nothing_is_lost(
