@@ -2213,4 +2213,18 @@ FOUND = (
         "first",
         "tests/etcd/test_wal.py::test_a_term_is_left_where_it_is_however_many_segments_ago",
     ),
+    mutant(
+        "found: an etcd that shuts the agent out has never served",
+        "eco/agent/look.py",
+        "(isinstance(sight, Known) or sight.because.startswith(SHUT_OUT))",
+        "isinstance(sight, Known)",
+        "tests/agent/test_agent_look.py::test_an_etcd_that_serves_and_turns_the_agent_away_has_served",
+    ),
+    mutant(
+        "found: a user without its role is tried for ever",
+        "eco/etcd/rpc.py",
+        "if shown and _NO_RIGHT in str(denied):",
+        "if False:",
+        "tests/agent/test_agent_access.py::test_an_agent_whose_user_has_lost_its_role_comes_as_root_and_gives_it_back",
+    ),
 )
