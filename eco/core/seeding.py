@@ -22,6 +22,7 @@ if TYPE_CHECKING:
     from eco.core.policy import Policy
 
 ANEW = "or begin an empty cluster: eco recover --accept-data-loss"
+CHARTERLESS = "a cluster has lived under this registry, which has lost its charter"
 
 
 def birth(view: View, memory: Memory, policy: Policy) -> Step:
@@ -142,6 +143,12 @@ def _earlier_life(view: View, memory: Memory, policy: Policy) -> str:
     """Why an earlier charter forbids a birth. It does not when that generation died at once, and every founder is
     proven lost."""
     charter, registry = view.charter, view.registry
+    beaten = registry is not None and registry.alive.counter > 0
+    if beaten and registry is not None and not registry.charters and not _holders(view):
+        # No order helps: the next generations would take the rosters of the earlier ones for their own.
+        way_out = "if no node of it runs anywhere, move alive.json and rosters/ out of the store"
+        goes_on = "to go on from its snapshots" if registry.snapshots else "to begin an empty cluster"
+        return f"{CHARTERLESS}: bring charters/ back; or, {way_out}, {goes_on}"
     if any(order.accept_data_loss for order in view.orders):
         return unwatched_word(view, memory, policy)
     told = memory.cautions
@@ -151,8 +158,7 @@ def _earlier_life(view: View, memory: Memory, policy: Policy) -> str:
     if charter is None and told.stored and not (registry is not None and registry.snapshots):
         return f"the store had {told.stored}, and has none now: mount it{_without_the_store(view)}"
     if charter is None or registry is None:
-        beaten = registry is not None and registry.alive.counter > 0
-        return "a cluster has lived under this registry, which has lost its charter" if beaten else ""
+        return CHARTERLESS if beaten else ""
     if lived := may_have_served(view):
         return f"{lived}, and no empty cluster takes its place unasked"
     standing = [v.name for v in charter.founders if view.evidence(v) not in LOST]

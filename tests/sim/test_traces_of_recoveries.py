@@ -149,6 +149,34 @@ def test_so_does_an_empty_cluster_where_the_store_has_lost_the_charters(*, snaps
     assert charter.loss.says.startswith("everything that the earlier cluster held is lost")
 
 
+def test_a_sign_of_life_without_charters_and_disks_is_awaited_with_a_way_out() -> None:
+    """No order gets past it, as the next generations would take the rosters of the earlier ones for their own."""
+
+    def delete(stage: Stage, *parts: str) -> None:
+        restore(stage, {key: data for key, data in stage.store.objects.items() if not any(p in key for p in parts)})
+
+    async def story(stage: Stage) -> None:
+        await stage.for_seconds(60)
+        for machine in stage.machines.values():
+            wipe(machine)
+        delete(stage, "/charters/")
+        await stage.for_seconds(60)
+        agent = stage.machines["a"].agent
+        assert agent is not None
+        asked = request(await looked(stage, "a"), Wish(accept_data_loss=True))
+        await agent.world.registry.order(order_of(asked, "a", agent.world.wall()))
+        await stage.for_seconds(LONG)
+
+        assert not stage.judge.charters
+        assert agent.decision is not None
+        assert "move alive.json and rosters/ out of the store" in agent.decision.because
+
+        delete(stage, "/alive.json", "/rosters/")
+        await stage.until(healthy("abc"), WELL, "restored")
+
+    assert generations(told("abc", story, loses=True)) == [2]
+
+
 def test_what_was_made_ready_before_the_store_was_lost_is_awaited_with_a_way_out() -> None:
     """It may be the only copy of a generation that was founded: no order gives it up."""
 
