@@ -35,6 +35,13 @@ def test_a_cluster_whose_nodes_were_all_terminated_can_be_started_to_add_others(
     assert home.listing() == group.Listing(1, ())
 
 
+def test_the_first_words_name_the_configuration_of_a_node_that_is_listed(tmp_path: Path) -> None:
+    home = Home(tmp_path)
+    group.write(home.group_file, home.found(2, "127.70.0.1").without("n1"))
+
+    assert f"ECO_CONFIG={home.node('n2').config}" in starting.preface(home)
+
+
 @pytest.mark.timeout(30)
 def test_no_quorum_is_awaited_of_a_cluster_that_does_not_run(tmp_path: Path) -> None:
     home = Home(tmp_path)

@@ -67,7 +67,9 @@ def _refuse_taken(home: Home, instances: tuple[Instance, ...], otherwise: str) -
 
 def preface(home: Home) -> str:
     """How to use the cluster, said before it starts."""
-    names = ", ".join(f"{each.name} {each.address}" for each in home.listing().instances)
+    instances = home.listing().instances
+    names = ", ".join(f"{each.name} {each.address}" for each in instances)
+    first = home.node(instances[0].name if instances else "NODE")
     exports = [f"export ETCDCTL_{name.upper()}={value}" for name, value in etcdctl_options(home).items()]
     return (
         f"Cluster in {home.root}: {names}\n"
@@ -77,7 +79,7 @@ def preface(home: Home) -> str:
         "  watch it  eco dev status, the page in a browser that it links to, and agent.log of each node\n"
         "  end it    eco dev stop, or Ctrl-C here; the data stays for the next `eco dev`\n"
         f"From another directory: export ECO_DEV_DIR={home.root}\n"
-        f"eco doctor, top, tls and the like as a node: export ECO_CONFIG={home.root}/n1/eco.yaml\n"
+        f"eco doctor, top, tls and the like as a node: export ECO_CONFIG={first.config}\n"
     )
 
 
