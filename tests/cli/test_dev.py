@@ -247,6 +247,16 @@ def test_an_etcd_is_killed_although_its_directory_was_deleted(dev: DevCluster) -
     dev.healthy()
 
 
+def test_a_node_whose_whole_directory_was_deleted_comes_back_as_a_wiped_one(dev: DevCluster) -> None:
+    before = members(dev.healthy())
+    dev.do("pause", "n2")  # or its agent makes some of it again
+    shutil.rmtree(dev.root / "n2")
+
+    dev.do("kill", "n2")
+
+    assert members(dev.healthy())["n2"] != before["n2"]
+
+
 def test_a_paused_node_answers_nobody_until_it_goes_on(dev: DevCluster) -> None:
     dev.do("pause", "n3")
 

@@ -44,12 +44,14 @@ FINAL = (Exit.OK, Exit.CONFIG)
 class Keeper:
     """Keeps one node's agent running."""
 
-    def __init__(self, home: NodeHome, tell: Callable[[str], None]) -> None:
+    def __init__(self, home: NodeHome, tell: Callable[[str], None], furnish: Callable[[], None] = lambda: None) -> None:
+        """`furnish` makes the node's directory before each start: somebody may have deleted it."""
         self.home = home
         self.paused = False
         self.exit_code: int | None = None
         """Of an agent that ended for good."""
         self._tell = tell
+        self._furnish = furnish
         self._hands = asyncio.Lock()
         self._agent: asyncio.subprocess.Process | None = None
         self._pauses = 0
@@ -164,6 +166,7 @@ class Keeper:
             await ended(leftover, PATIENCE)
 
     async def _start(self) -> asyncio.subprocess.Process:
+        self._furnish()
         command = (sys.executable, "-P", "-m", "eco.cli", "run", "--config", str(self.home.config))
         with self.home.log.open("ab") as log:
             agent = await asyncio.create_subprocess_exec(

@@ -91,7 +91,8 @@ class Supervisor:
                 raise Bug(f"{order.do} is done to no node")
 
     async def _begin(self, name: str) -> None:
-        keeper = Keeper(self.home.node(name), self._tell)
+        instance = next(each for each in self.home.listing().instances if each.name == name)
+        keeper = Keeper(self.home.node(name), self._tell, lambda: self.home.furnish(instance))
         await keeper.clean_up()
         self.keepers[name] = keeper
         self._nodes.create_task(keeper.keep())
