@@ -451,7 +451,8 @@ class View:
         if self.registry is None or self.disk is None:
             return None
         cluster_id = self.disk.cluster_id or self.disk.stamp.cluster_id
-        if self.covered and self.mine is not None:
+        unread = not cluster_id and self.disk.data is not Data.ABSENT  # no log is read while etcd runs
+        if (self.covered or unread) and self.mine is not None:
             cluster_id = self.mine.mine.cluster_id
         for charter in reversed(self.registry.charters):
             if charter.verdict is Verdict.FOUNDS and charter.cluster_id == cluster_id:

@@ -177,6 +177,20 @@ def test_a_sign_of_life_without_charters_and_disks_is_awaited_with_a_way_out() -
     assert generations(told("abc", story, loses=True)) == [2]
 
 
+def test_a_survivor_whose_stamp_is_deleted_under_its_first_etcd_is_gone_on_from() -> None:
+    """Its log was never read, as there was none before that etcd: only etcd tells whose data it is."""
+
+    async def story(stage: Stage) -> None:
+        await stage.for_seconds(60)
+        await leave_only(stage, "b")
+        await stage.for_seconds(5)
+        stage.machines["b"].volume.stamp = None
+        await stage.until(founded(2), WELL, "recovered")
+        await stage.until(lambda stage: any(c.leads() is not None for c in stage.clusters.values()), WELL, "serving")
+
+    assert generations(told("abc", story)) == [1, 2]
+
+
 def test_what_was_made_ready_before_the_store_was_lost_is_awaited_with_a_way_out() -> None:
     """It may be the only copy of a generation that was founded: no order gives it up."""
 
