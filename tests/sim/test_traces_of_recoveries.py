@@ -105,6 +105,7 @@ def test_an_empty_cluster_in_the_place_of_a_lost_one_says_that_everything_is_los
         for machine in stage.machines.values():
             wipe(machine)
         await stage.for_seconds(60)
+        stage.judge.obeying = True  # revisions begin anew
         agent = stage.machines["a"].agent
         assert agent is not None
         await agent.world.registry.order(Order(2, 0, stage.draw(), "a person", "", accept_data_loss=True))
