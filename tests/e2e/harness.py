@@ -64,6 +64,8 @@ ETCDS_OWN = (
     re.compile(r'"msg":"listener failed","error":"server is stopping"'),  # told to stop while it starts
 )
 """Calls of etcd 3.6 that sound worse than they are."""
+CROSSED = "error validating peerURLs"
+"""A newcomer's etcd starts with the members that there were; if one is removed meanwhile, it is started again."""
 CLOSED = re.compile(r"^panic: .*nil pointer dereference\n(?:.*\n){0,9}.*\.UnsafeReadStorageVersion\(", re.MULTILINE)
 """How etcd 3.6 ends when it is asked for its status at the very moment in which it closes its database to stop."""
 

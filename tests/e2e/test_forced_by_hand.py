@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING
 
 import pytest
 
+from tests.e2e.harness import CROSSED
 from tests.e2e.patience import eventually
 from tests.e2e.plain import flags
 from tests.e2e.processes import etcd_binary
@@ -233,6 +234,7 @@ def test_a_member_that_was_added_to_forced_data_does_not_end_the_majority(new_fl
     force_and_add(a, b)
     revive([c, d, e])
     c.serves(BEGINS)
+    fleet.expect_panics(CROSSED)  # one joins while the other's member is removed
 
     revive([a, b])
 

@@ -9,6 +9,7 @@ import pytest
 
 from tests import aws
 from tests.e2e.gateway import NoAnswerError
+from tests.e2e.harness import CROSSED
 from tests.e2e.on_aws import OnAws
 from tests.e2e.patience import CROWDED, eventually, throughout
 from tests.e2e.recovery import append_alone, check_loss, check_no_loss, newest, recovered, snapshots
@@ -25,8 +26,6 @@ pytestmark = [pytest.mark.long, pytest.mark.timeout(1200)]
 BIRTH = 60.0
 CHANGE = 120.0
 """Seconds for one or two instances to be replaced, most of which pass between two looks at the APIs."""
-CROSSED = "error validating peerURLs"
-"""A newcomer's etcd starts with the members that there were; if one is removed meanwhile, it is started again."""
 RECOVERY = 120.0
 """The same for the time until EC2's word that instances are gone is heard, and the fence."""
 

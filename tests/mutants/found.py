@@ -2227,4 +2227,11 @@ FOUND = (
         "if False:",
         "tests/agent/test_agent_access.py::test_an_agent_whose_user_has_lost_its_role_comes_as_root_and_gives_it_back",
     ),
+    mutant(
+        "found: data whose log was never read is of no cluster",
+        "eco/core/view.py",
+        "(self.covered or unread)",
+        "self.covered",
+        "tests/sim/test_traces_of_recoveries.py::test_a_survivor_whose_stamp_is_deleted_under_its_first_etcd_is_gone_on_from",
+    ),
 )
