@@ -146,9 +146,11 @@ def _earlier_life(view: View, memory: Memory, policy: Policy) -> str:
     beaten = registry is not None and registry.alive.counter > 0
     if beaten and registry is not None and not registry.charters and not _holders(view):
         # No order helps: the next generations would take the rosters of the earlier ones for their own.
-        way_out = "if no node of it runs anywhere, move alive.json and rosters/ out of the store"
+        # Without a charter a disk that is not mounted passes for wiped: only a person can tell.
+        lost = "if every disk is lost for good and no etcd of it runs anywhere"
+        way_out = f"{lost}, move alive.json and rosters/ out of the store"
         goes_on = "to go on from its snapshots" if registry.snapshots else "to begin an empty cluster"
-        return f"{CHARTERLESS}: bring charters/ back; or, {way_out}, {goes_on}"
+        return f"{CHARTERLESS}: bring charters/ back, or mount its disks; or, {way_out}, {goes_on}"
     if any(order.accept_data_loss for order in view.orders):
         return unwatched_word(view, memory, policy)
     told = memory.cautions

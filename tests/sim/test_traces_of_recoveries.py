@@ -178,6 +178,30 @@ def test_a_sign_of_life_without_charters_and_disks_is_awaited_with_a_way_out() -
     assert generations(told("abc", story, loses=True)) == [2]
 
 
+def test_that_way_out_is_not_for_disks_that_are_only_not_mounted() -> None:
+    """Without a charter they pass for wiped, and no etcd runs: the sign of life is all that keeps their writes."""
+
+    async def story(stage: Stage) -> None:
+        await stage.for_seconds(20)
+        right = {name: mount_late(machine) for name, machine in stage.machines.items()}
+        restore(stage, {key: data for key, data in stage.store.objects.items() if "/charters/" not in key})
+        await stage.for_seconds(30)
+
+        agent = stage.machines["a"].agent
+        assert agent is not None
+        assert agent.decision is not None
+        mount, _, move = agent.decision.because.partition("move alive.json")
+        assert move
+        assert "mount its disks" in mount
+        assert "every disk is lost for good" in mount
+
+        for name, volume in right.items():
+            stage.machines[name].mount(volume)
+        await stage.until(healthy("abc"), WELL, "well")
+
+    assert generations(told("abc", story)) == [1]
+
+
 def test_a_survivor_whose_stamp_is_deleted_under_its_first_etcd_is_gone_on_from() -> None:
     """Its log was never read, as there was none before that etcd: only etcd tells whose data it is."""
 
