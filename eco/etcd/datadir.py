@@ -152,6 +152,7 @@ class EtcdDirectory:
         except Newer:
             raise
         except Corrupt as fault:
+            self._holdings.check_links(used=True)  # without the stamp, a bare mount point passes for wiped
             raise Corrupt(f"{fault}; move that file away, and nothing else: the log tells whose data it is") from fault
         if not running:
             self._holdings.check_links(used=stamp is not None and stamp.started)

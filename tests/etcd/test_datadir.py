@@ -631,6 +631,16 @@ def test_what_is_linked_to_a_bare_mount_point_is_not_lost_once_etcd_has_used_it(
         data.look(running=False)
 
 
+def test_a_damaged_stamp_is_not_to_be_moved_while_the_disk_of_its_log_is_away(data: EtcdDirectory) -> None:
+    """Without any stamp, a link to a bare mount point passes for a wiped disk."""
+    (data.path.parent / "ssd").mkdir()
+    (data.path / "member").symlink_to(data.path.parent / "ssd")
+    (data.path / "eco" / "stamp.json").write_bytes(b"{")
+
+    with pytest.raises(Unavailable, match="mount that disk"):
+        data.look(running=False)
+
+
 @needs_mount
 @pytest.mark.parametrize("place", ["member", "member/wal"])
 def test_a_disk_for_the_member_alone_is_refused(tmp_path: Path, place: str) -> None:
