@@ -32,6 +32,7 @@ async def two_set_back(stage: Stage) -> tuple[dict[str, Volume], dict[str, Volum
     """All are off, and a and b are on images of before; those of all three, and what the three had last."""
     before = await power_cycled(stage)
     await stage.for_seconds(120)
+    await stage.until(in_step, WELL, "c has everything", every=INSTANT)
     off(stage)
     latest = images(stage)
     set_back(stage, {**before, "c": latest["c"]})

@@ -75,6 +75,7 @@ def test_a_slow_listing_lasts_for_both_looks_of_a_founding_beside_a_silent_machi
         stage.store.listing, stage.network.delay = seconds, (1.15, 1.2)
         stage.machines["b"].lose_power()
         stage.machines["b"].presence = Presence.GONE
+        stage.machines["b"].volume.wipe()
         wipe(stage.machines["a"])
         await stage.until(founded(2), WELL, "recovered")
 
