@@ -36,10 +36,9 @@ def suffered(view: View, memory: Memory) -> Loss | None:
     began_short = lack.index if lack.most and lack.generation == charter.number else 0
     reached = max(_reached(view, charter.number), began_short)
     later = [index for term, index in _ends(view, charter.number) if (term, index) > (now.term, now.raft_index)]
-    tail = view.o.upkeep.tail
+    reached, tail = max([reached, *later]), view.o.upkeep.tail
     if tail is not None and not _is_told(view, tail):
-        return _of_tail(tail, now, max([reached, *later]))
-    reached = max([reached, *later])
+        return _of_tail(tail, now, reached)
     if reached <= now.raft_index and not (began_short or later):  # it may have written more since
         return None
     return Loss(min(now.raft_index, reached - 1), now.revision, _went(reached, now.revision), until=reached)

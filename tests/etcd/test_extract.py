@@ -625,6 +625,8 @@ async def killed(bench: Bench, keys: int = 20, *flags: str) -> Path:
     (server,) = bench.cluster(1, *flags)
     async with serving([server], bench.client):
         await bench.stored.put(server, *(f"key/{number}" for number in range(keys)))
+        if UNWRITTEN not in flags:
+            await wait_until(lambda: is_applied(server), SECONDS, "its database holds them")
         server.kill()
     return server.directory / "member"
 
