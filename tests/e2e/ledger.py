@@ -364,12 +364,16 @@ class Ledger(Recording):
         return book.compare(self._everything(), lineages)
 
     def _everything(self) -> dict[str, Pair]:
+        """A read that crosses a change of users or roles is asked again, as etcd's own client does."""
         reasons = []
         for address in self.addresses:
-            try:
-                return Etcd(address, timeout=10, papers=papers_of(self.directory.parent)).everything(self.prefix)
-            except NoAnswerError as fault:
-                reasons.append(str(fault))
+            for _ in range(3):
+                try:
+                    return Etcd(address, timeout=10, papers=papers_of(self.directory.parent)).everything(self.prefix)
+                except NoAnswerError as fault:
+                    reasons.append(str(fault))
+                if "revision of auth store is old" not in reasons[-1]:
+                    break
         raise NoAnswerError(f"nobody answers the audit: {'; '.join(reasons)}")
 
     def judge(self, lineages: Lineages | None = None) -> tuple[Put, ...]:
