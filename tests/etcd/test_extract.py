@@ -761,8 +761,10 @@ async def test_no_entry_is_dropped_because_the_disk_is_full_for_a_moment(bench: 
     program = f'case "$*" in */control*) exec {bench.binaries.etcd} "$@";; esac; exit 1'
     bench.binaries = replace(bench.binaries, etcd=script(bench.home / "mute", program))
 
-    with pytest.raises(Unavailable, match="left no word"):
+    with pytest.raises((Unavailable, Corrupt), match="left no word") as ended:
         await bench.extract(member)
+
+    assert ended.type is Unavailable
 
 
 async def test_a_database_that_a_leader_sent_counts_though_it_is_not_yet_in_its_place(bench: Bench) -> None:

@@ -148,8 +148,10 @@ def test_a_plain_order_awaits_who_has_told_young_images_of_more_and_what_is_lost
     told("abc", story, snapshots_every=100 * OFTEN, loses=True)
 
 
-@pytest.mark.parametrize("returns", [True, False])
-def test_images_await_a_learner_that_has_told_of_more_and_falls_silent(*, returns: bool) -> None:
+@pytest.mark.parametrize(("returns", "listed"), [(True, True), (False, True), (True, False)])
+def test_images_await_a_learner_that_has_told_of_more_and_falls_silent(*, returns: bool, listed: bool) -> None:
+    """While the provider lists it, it is awaited for that alone."""
+
     async def story(stage: Stage) -> None:
         before = await power_cycled(stage)
         await stage.for_seconds(2 * OFTEN)
@@ -165,8 +167,11 @@ def test_images_await_a_learner_that_has_told_of_more_and_falls_silent(*, return
         await stage.until(frozen(stage.machines["a"]), WELL, "frozen", every=INSTANT)
 
         isolate(stage, "d")
+        stage.provider.down = not listed
         await stage.for_seconds(600)
         assert not serves(stage)
+        stage.provider.down = False
+        await stage.for_seconds(60)
         shown = prospect(await looked(stage, "a"), Policy())
         assert shown.obstacle.startswith("awaiting d, which has told of more")
 
