@@ -48,7 +48,7 @@ def in_step(stage: Stage) -> bool:
     return len({machine.volume.files.log for machine in stage.machines.values() if machine.volume.files}) == 1
 
 
-@pytest.mark.parametrize("throw", range(2))
+@pytest.mark.parametrize("throw", range(8))
 def test_a_voter_that_lagged_and_an_old_copy_are_no_majority_that_was_set_back(throw: int) -> None:
     async def story(stage: Stage) -> None:
         before = await power_cycled(stage)

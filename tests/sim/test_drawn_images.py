@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 
 
 @pytest.mark.parametrize("images_are", ["20 s old", "10 minutes old, and the store is away"])
-@pytest.mark.parametrize("throw", [0, 4, 7])
+@pytest.mark.parametrize("throw", [0, 8, 9])
 def test_images_do_not_outvote_who_was_never_off(images_are: str, throw: int) -> None:
     """c's etcd runs all the time, and its agent answers. Who would win an election is a matter of chance."""
 
