@@ -331,6 +331,11 @@ def _founding(view: View, side: Side, restored: Restored, source: DataSet | Snap
     return Found(side.number, (me,), because, restored=True, loss=loss(view, side, restored, source))
 
 
+def at_most(seconds: float) -> str:
+    """The clause that bounds a loss by the last sign of life, which only an agent with the store can give."""
+    return f": up to {seconds:.0f} s of them, or more if it served on without its agents or the store"
+
+
 def loss(view: View, side: Side, restored: Restored, source: DataSet | Snapshot) -> Loss | None:
     """What may be missing of what was acknowledged; None when it is proven that nothing is."""
     if not side.bump and not restored.dropped:
@@ -343,7 +348,7 @@ def loss(view: View, side: Side, restored: Restored, source: DataSet | Snapshot)
     archive = archive_of(view) if isinstance(source, Snapshot) else None
     says = f"writes after revision {restored.revision} (raft index {restored.index}) may be lost"
     if seconds is not None:
-        says += f": up to {seconds:.0f} s of them, or more if it served on without its agents or the store"
+        says += at_most(seconds)
     if isinstance(source, Snapshot) and not until and is_last_word(view, source):
         says += "; after a crash, expect a loss; there is none only if all nodes were stopped in order, the last has"
         says += " logged this as its final snapshot, and none has served since"

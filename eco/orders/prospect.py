@@ -303,7 +303,7 @@ def _known_end(view: View, source: Snapshot) -> str:
     if seconds is None or registry is None:
         return ""
     heard = f"; the cluster was last heard of at revision {registry.alive.revision}, {registry.alive.at}"
-    bound = f": up to {seconds:.0f} s of them, or more if it served on without its agents or the store"
+    bound = reseeding.at_most(seconds)
     return bound + heard if registry.alive.revision > source.revision else bound
 
 
