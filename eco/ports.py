@@ -321,6 +321,9 @@ class EtcdApi(Protocol):
     async def readable(self, urls: Sequence[str]) -> bool:
         """Whether a linearizable read through this member succeeds within its deadline."""
 
+    async def authenticates(self, urls: Sequence[str]) -> bool:
+        """Whether this member says that authentication is on; False without an answer. The log stays as it is."""
+
     async def add_learner(self, urls: Sequence[str], peer_url: str) -> tuple[Id, tuple[Member, ...]]:
         """The new member's id and the whole list. Ask a voter."""
 

@@ -35,12 +35,14 @@ from eco.core.schedule import (
     choose,
     covers,
     every,
+    is_behind,
     is_outgrown,
     newest_of,
     overdue,
     owner,
     reaches,
     since,
+    unguarded,
 )
 from eco.core.survivors import own
 from eco.core.view import View, view_of
@@ -73,6 +75,10 @@ FIRST_PAUSE, LONGEST_PAUSE = 2.0, 300.0
 AGAIN = 2.0
 """Seconds between two tries of the final snapshot."""
 _EXCHANGED = "the data directory holds other data than etcd has worked on"
+_OPEN = (
+    "etcd serves everybody: authentication was on, as in the snapshot {}, and has come back off with a recovery;"
+    " see to the users, and run `etcdctl auth enable`"
+)
 TIRED = 3
 """Failures in a row after which another node takes over."""
 RESTED, TURNS = 3600.0, 10
@@ -145,6 +151,8 @@ class Backups:
         self._wanted, self._standing, self._abroad = False, "", False
         self._doubted: frozenset[Id] = frozenset()
         self._doubted_at: float | None = None
+        self._guarded, self._minded_at = False, -inf
+        """Whether authentication was found on, and off in the newest snapshot; and when etcd was asked that."""
         self.passed: Snapshot | None = None
         """As `Upkeep` has it."""
 
@@ -222,6 +230,8 @@ class Backups:
 
     async def _due(self, view: View, *, asked: bool) -> SnapshotOutcome:
         mine = self._owns(view)
+        if mine:
+            await self._mind_authentication(view)
         if not asked and self._listed is not None and not self._emptied:
             if isinstance(self._decided(view, _status(view)), Wait):
                 return SnapshotOutcome("the next one is not due yet")
@@ -247,6 +257,15 @@ class Backups:
             self.changed()
         return SnapshotOutcome("another node takes it")
 
+    async def _mind_authentication(self, view: View) -> None:
+        """Now and then, ask whether it was turned on since the newest snapshot."""
+        newest = self._newest(view)
+        if newest is None or newest.authentication or not is_behind(newest, _status(view)):
+            self._guarded = False
+        elif self.world.now() - self._minded_at >= self._watched:
+            self._minded_at = self.world.now()
+            self._guarded = await self.world.api.authenticates(self._urls(view))
+
     async def _up_to_date(self, view: View) -> MemberStatus:
         """My etcd's status after a linearizable read through it: it has applied all that was acknowledged before."""
         urls = self._urls(view)
@@ -270,6 +289,8 @@ class Backups:
         newest = self._newest(view)
         if newest is not None and self._is_suspect(newest):
             return Take("the members' data differed after the newest was taken")
+        if newest is not None and self._guarded and not newest.authentication:
+            return Take("authentication was turned on after the newest")
         former = {voter.member_id for voter in view.former} - self._outlived
         if newest is not None and is_outgrown(newest, status, _voters(view), self._now(), former):
             return Take("the voters have changed since the newest")
@@ -538,6 +559,8 @@ class Backups:
             told.append(f"snapshots fail on this node: {self._trouble}")
         if missed := self._missed():
             told.append(_late(self._newest(view), missed))
+        if self._owner_since is not None and self._listed is not None and (last := unguarded(self._listed.snapshots)):
+            told.append(_OPEN.format(last.key))
         return tuple(told)
 
     # ------------------------------------------------------------ small things

@@ -287,7 +287,8 @@ class Snapshot(Struct, frozen=True):
     are bytes, hashes lower-case hex, `taken_at` wall-clock text (UTC, ISO 8601) for people and for retention.
     `members` are names, for people; `voters` are those who voted before it was taken, none where its member did not
     serve: then its data may be much older than `taken_at`. `removed`: the members whose removal it holds.
-    The last `unsure` entries of a final snapshot were in a log, and not known to be committed.
+    The last `unsure` entries of a final snapshot were in a log, and not known to be committed. `authentication` is on
+    in it.
     """
 
     key: str
@@ -309,6 +310,7 @@ class Snapshot(Struct, frozen=True):
     voters: tuple[Id, ...] = ()
     removed: tuple[Id, ...] = ()
     unsure: int = 0
+    authentication: bool = False
     seal: Seal | None = None
 
     @property

@@ -9,7 +9,8 @@ costs a little work and harms nobody. It is never a member whose data a comparis
 So a handover neither skips nor doubles, nothing has to be remembered, and a generation that has none yet (after a
 birth, an adoption, a recovery) gets its first one at once. Another follows when the voters have changed. The log of
 who has joined begins with the database that it was sent: should it survive alone and lose that one, it needs a snapshot
-to go on from. And who has left is awaited by a recovery until the store holds all that its disk does.
+to go on from. And who has left is awaited by a recovery until the store holds all that its disk does. And one
+when authentication was turned on: a cluster that came back from the one before would serve everybody.
 
 **Whether** anything is new follows from the raft index of the last applied entry, which every change moves, those of
 users, leases and members included, and which stands still in a quiet cluster. (The key-value revision tells of keys
@@ -23,6 +24,7 @@ next is due, and it is taken at once.
 from __future__ import annotations
 
 from collections.abc import Callable, Collection, Sequence
+from itertools import pairwise
 from typing import TYPE_CHECKING, TypeAlias
 from zlib import crc32
 
@@ -145,12 +147,23 @@ def choose(
 def is_outgrown(
     newest: Snapshot, status: MemberStatus, voters: Collection[Id], now: float, former: Collection[Id] = ()
 ) -> bool:
-    """Whether one is due at `now` as the voters have changed since; `former` ones tell also of who has come and gone.
-    Never where it would not become the newest: it would be due again and again."""
+    """Whether one is due at `now` as the voters have changed since; `former` ones tell of who has come and gone."""
     taken = instant(newest.taken_at) or 0.0
-    behind = newest.term <= status.term and not reaches(newest, status.term, status.applied_index)
     changed = set(voters) != set(newest.voters) or not set(former) <= set(newest.removed)
-    return behind and changed and abs(now - taken) >= SPACING
+    return is_behind(newest, status) and changed and abs(now - taken) >= SPACING
+
+
+def is_behind(newest: Snapshot, status: MemberStatus) -> bool:
+    """Whether one of this member would become the newest. Else what makes it due would do so again and again."""
+    return newest.term <= status.term and not reaches(newest, status.term, status.applied_index)
+
+
+def unguarded(snapshots: Sequence[Snapshot]) -> Snapshot | None:
+    """The last snapshot with authentication on, if that has gone off with a recovery, and is off ever since."""
+    for later, earlier in pairwise(reversed(snapshots)):
+        if later.authentication or earlier.authentication:
+            return earlier if not later.authentication and later.generation > earlier.generation else None
+    return None
 
 
 def since(newest: Snapshot | None, checked: float | None, now: float) -> float | None:

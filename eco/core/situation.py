@@ -421,7 +421,7 @@ def waiting_for_quorum(view: View, memory: Memory, policy: Policy) -> str:
 def _about_to_recover(view: View, memory: Memory, policy: Policy) -> str:
     """Who is lost is not awaited, in the seconds that a leader is given all the same."""
     why = breach(view) if view.founded_since(view.newest) and electing(view, memory, policy) else ""
-    return f"no quorum serves; {why}, unless a leader turns up in the next seconds" if why else ""
+    return f"no quorum serves; {why}, unless a leader turns up after all" if why else ""
 
 
 def _unlisted(view: View) -> list[str]:

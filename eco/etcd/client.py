@@ -57,6 +57,8 @@ _ALARMS = {"NOSPACE": 1, "CORRUPT": 2}
 _DEACTIVATE = 2
 _TARGET = re.compile(rb"\x08\x01\x12.([0-9]+\.[0-9]+\.[0-9]+)", re.DOTALL)
 """A `DowngradeInfo` that is enabled, and its target."""
+WRONG_LOGIN = "authentication failed"
+"""Said of a user that is not there, and of a wrong password; without a quorum a log-in times out instead."""
 
 
 class Denied(Refused):
@@ -146,6 +148,14 @@ class EtcdClient:
         except (Unavailable, Refused):
             return False
         return bool(_named(reply.header.member_id))
+
+    async def authenticates(self, urls: Sequence[str]) -> bool:
+        """Tell whether authentication is on, by how a log-in of nobody fails: `AuthStatus` is an entry in the log."""
+        try:
+            await self._ask(urls, self._look, "auth.Authenticate", "AuthenticateRequest")
+        except (Unavailable, Refused) as fault:
+            return WRONG_LOGIN in str(fault)
+        raise Corrupt(f"what answers at {', '.join(urls)} is not etcd: it logs in who has no name")
 
     async def add_learner(self, urls: Sequence[str], peer_url: str) -> tuple[Id, tuple[Member, ...]]:
         """Add a learner; gives its id and the whole list."""

@@ -7,9 +7,10 @@
     cluster   clusterVersion
     members   the member list in JSON, by id in hex
     alarm     what is raised, as keys: AlarmMember messages
+    auth      authEnabled: one byte, 1 or 0
 
 The same from 3.4 to 3.7, but `term` and `confState` come with 3.5. Sources:
-etcd server/storage/schema/{bucket,cindex,membership,alarm,confstate,version}.go, storage/mvcc/revision.go and
+etcd server/storage/schema/{bucket,cindex,membership,alarm,auth,confstate,version}.go, storage/mvcc/revision.go and
 kvstore.go (restore). A bucket that is missing says nothing: etcd makes it when it starts.
 """
 
@@ -34,7 +35,7 @@ if TYPE_CHECKING:
 T = TypeVar("T")
 
 KEY, META, CLUSTER, MEMBERS, ALARM = b"key", b"meta", b"cluster", b"members", b"alarm"
-REMOVED = b"members_removed"
+REMOVED, AUTH, ENABLED = b"members_removed", b"auth", b"authEnabled"
 INDEX, TERM, CONFIGURATION = b"consistent_index", b"term", b"confState"
 FINISHED, SCHEDULED, VERSION = b"finishedCompactRev", b"scheduledCompactRev", b"clusterVersion"
 REVISION_SIZES = (17, 18)
@@ -67,6 +68,8 @@ class Database(msgspec.Struct, frozen=True):
     cluster_version: str = ""
     removed: tuple[Id, ...] = ()
     """The members that it has removed, and would tell so."""
+    authentication: bool = False
+    """Whether that is on."""
 
 
 def database(pages: Pages, newest: Callable[[bytes], int]) -> Database:
@@ -91,6 +94,7 @@ def database(pages: Pages, newest: Callable[[bytes], int]) -> Database:
         alarms=tuple(sorted(_alarm(key) for key, _ in items(ALARM))),
         cluster_version=version.decode() if _VERSION.fullmatch(version) else "",
         removed=tuple(key.decode(errors="replace") for key, _ in items(REMOVED)),
+        authentication=(ENABLED, b"\x01") in items(AUTH),
     )
 
 

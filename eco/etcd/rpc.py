@@ -18,7 +18,7 @@ from aetcd.rpc import rpc_pb2 as messages
 from aetcd.rpc import rpc_pb2_grpc as stubs
 
 from eco.errors import Corrupt, EcoError, Refused, Unavailable
-from eco.etcd.client import Compacted, Denied, Missing
+from eco.etcd.client import WRONG_LOGIN, Compacted, Denied, Missing
 from eco.lanes import behind
 
 if TYPE_CHECKING:
@@ -70,8 +70,6 @@ _SHUT_OUT = {
 next change of any user."""
 _NO_RIGHT = "permission denied"
 """Said to a user that etcd knows."""
-_WRONG_LOGIN = "authentication failed"
-"""Said of a user that is not there, and of a wrong password; without a quorum a log-in times out instead."""
 _WAY_IN = (
     "authentication is on, and eco has no login that etcd takes: "
     "write root's password as etcd.init-acl.root-password, and restart eco"
@@ -189,7 +187,7 @@ class Wire:
                         seconds = max(end - time.monotonic(), 0.0)
                         self._token = to.token = (await self._sent(connection, _LOG_IN, request, at[0], seconds)).token
                     except (Unavailable, Refused, Corrupt) as fault:
-                        self._shut_out |= _WRONG_LOGIN in str(fault)
+                        self._shut_out |= WRONG_LOGIN in str(fault)
                     else:
                         self._shut_out, self._user = False, login.user
                         return True

@@ -279,7 +279,8 @@ def _without(view: View, snapshot: Snapshot) -> View:
 def _loss(view: View, source: DataSet | Snapshot | None) -> str:
     """What a recovery from there may lose."""
     if isinstance(source, Snapshot):
-        return f"every write after its revision {source.revision} would be lost{_known_end(view, source)}"
+        more = _known_end(view, source) + _opened(view, source)
+        return f"every write after its revision {source.revision} would be lost{more}"
     if source is None and (view.charter is not None or view.asides) and view.may_begin_empty:
         return "everything that the cluster held would be lost: it would begin empty"
     if source is None or view.charter is None:
@@ -305,6 +306,14 @@ def _known_end(view: View, source: Snapshot) -> str:
     heard = f"; the cluster was last heard of at revision {registry.alive.revision}, {registry.alive.at}"
     bound = reseeding.at_most(seconds)
     return bound + heard if registry.alive.revision > source.revision else bound
+
+
+def _opened(view: View, source: Snapshot) -> str:
+    """The clause that warns of a snapshot from before authentication. The original's backups do not tell."""
+    archive = survivors.archive_of(view)
+    is_on = archive is not None and any(newest.authentication for newest in archive.snapshots[-1:])
+    warning = "; authentication is off in it: etcd would serve everybody, until `init-acl` or you turn it on"
+    return warning if is_on and not source.authentication and not source.original else ""
 
 
 def _remedies(view: View, source: DataSet | Snapshot | None) -> tuple[str, ...]:

@@ -183,6 +183,8 @@ def _unfounded(view: View) -> str:
         found = f"eco/old/{old.place} of {old.holder} holds data of an earlier cluster"
         back = "stop eco there, move its member/ back into the data directory and its stamp.json into eco/, start eco"
         return f"this store has no charter, and {found}: {mend}; or, to go on from that data, {back}"
+    if not holders and view.registry is not None and view.registry.alive.counter:
+        return "a cluster has lived on this store, which has lost its charters: no order helps, see what is in the way"
     if not holders:
         nothing = "neither this store nor a disk tells of a generation, so there is nothing to recover"
         return f"{nothing}; if the cluster has lived, {mend}"

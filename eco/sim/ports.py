@@ -291,6 +291,10 @@ class StageEtcd(Port):
         await asyncio.sleep(self._stage.rng.uniform(0.2, 5.0))
         yield hashlib.sha256(database).digest()
 
+    async def authenticates(self, urls: Sequence[str]) -> bool:  # noqa: ARG002
+        """As `EtcdApi.authenticates`: there are no users on the stage."""
+        return False
+
     async def auth(self, urls: Sequence[str], call: str, **fields: object) -> Any:
         """As `EtcdApi.auth`: there are no users on the stage."""
         raise Refused(f"nobody at {urls} knows {call} with {sorted(fields)}")

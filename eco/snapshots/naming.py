@@ -63,6 +63,7 @@ class Manifest(Struct, frozen=True):
     voters: tuple[str, ...] = ()
     removed: tuple[str, ...] = ()
     unsure: int = 0
+    authentication: bool = False
     seal: Seal | None = None
 
     def snapshot(self) -> Snapshot:

@@ -49,6 +49,7 @@ class Writing:
             consistent_index=self._database.consistent_index,
             term=self._database.term,
             removed=self._database.removed,
+            authentication=self._database.authentication,
             raw_size=self._raw.size,
             raw_sha256=self._raw.sha256,
             stored_size=self._packing.stored.size,

@@ -19,6 +19,7 @@ from eco.config.access import AGENT, AclConfig
 from eco.core import model as m
 from eco.core.sight import Known
 from eco.errors import ConfigError, Problem, Refused, Unavailable
+from eco.etcd.bolt import Passing
 from eco.etcd.client import Denied, EtcdClient, Login
 from eco.registry import Registry
 from eco.status.asked import AclRequest
@@ -95,6 +96,23 @@ async def test_authentication_that_is_turned_on_by_hand_blinds_no_agent(chief: C
     with pytest.raises(Denied):
         await stranger.members(chief.server.urls, linearizable=False)
     await stranger.close()
+
+
+async def test_etcd_and_its_snapshot_tell_whether_authentication_is_on_and_asking_changes_nothing(chief: Chief) -> None:
+    api, urls = chief.api, chief.server.urls
+    await chief.turn()
+    await api.auth(urls, "UserAdd", name=ROOT, password="by hand")  # noqa: S106
+    await api.auth(urls, "UserGrantRole", user=ROOT, role=ROOT)
+
+    for change, is_on in (("AuthStatus", False), ("AuthEnable", True), ("AuthDisable", False)):
+        await api.auth(urls, change)
+        await api.members(urls, linearizable=True)  # logs in, which is an entry
+        before, passing = await api.status(urls), Passing()
+        async for block in api.snapshot(urls):
+            passing.feed(block)
+
+        assert (await api.authenticates(urls), passing.finish().authentication) == (is_on, is_on)
+        assert (await api.status(urls)).applied_index == before.applied_index
 
 
 @pytest.mark.parametrize("lost", ["its user", "the secret"])

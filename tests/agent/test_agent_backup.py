@@ -12,7 +12,18 @@ from typing import TYPE_CHECKING
 import pytest
 from msgspec.structs import replace
 
-from eco.agent.backup import READ_BACK, RESTED, STEADY, TIRED, Backups, has_passed, policies, restored_from, rhythm
+from eco.agent.backup import (
+    READ_BACK,
+    RESTED,
+    STEADY,
+    TIRED,
+    WATCHED,
+    Backups,
+    has_passed,
+    policies,
+    restored_from,
+    rhythm,
+)
 from eco.agent.receipts import Receipts
 from eco.config import keyfile
 from eco.config.model import SnapshotConfig
@@ -43,12 +54,13 @@ HOURLY, A_DAY = Schedule(HOUR), Retention()
 BEGAN = datetime(2026, 11, 21, 12, tzinfo=UTC).timestamp()
 
 
-def database(index: int, *members: int) -> bytes:
+def database(index: int, *members: int, authentication: bool = False) -> bytes:
     """A database that has applied so many entries."""
     file = File()
     key = file.put_leaf([(revision(index), b"")])
     listed = inline([(b"%x" % member, b'{"id": %d}' % member) for member in members])
-    file.put_root({b"key": elsewhere(key), b"meta": inline(facts(index)), b"members": listed, b"alarm": inline()})
+    small = {b"alarm": inline(), b"auth": inline([(b"authEnabled", bytes([authentication]))]), b"members": listed}
+    file.put_root({b"key": elsewhere(key), b"meta": inline(facts(index)), **small})
     return file.raw()
 
 
@@ -65,6 +77,7 @@ class Etcd:
     index: int = 41
     errors: tuple[str, ...] = ()
     serves: bool = True
+    authentication: bool = False
     breaks: Exception | None = None
     asked: list[str] = field(default_factory=list)
     held: asyncio.Event | None = None
@@ -77,9 +90,13 @@ class Etcd:
         self.asked.append(f"read {urls[0]}")
         return self.serves
 
+    async def authenticates(self, urls: Sequence[str]) -> bool:
+        self.asked.append(f"log-in {urls[0]}")
+        return self.authentication
+
     async def snapshot(self, urls: Sequence[str]) -> AsyncGenerator[bytes]:
         self.asked.append(f"snapshot {urls[0]}")
-        raw = database(self.index)
+        raw = database(self.index, authentication=self.authentication)
         yield raw[:5000]
         if self.held is not None:
             await self.held.wait()
@@ -181,6 +198,44 @@ async def test_one_follows_a_join_and_no_more(stage: Stage) -> None:
         await stage.turn(stage.look(names="abd"))
 
     assert await stage.taken() == [41, 50]
+
+
+async def test_one_follows_when_authentication_is_turned_on_and_etcd_is_asked_no_more(stage: Stage) -> None:
+    await stage.turn()
+
+    for stage.etcd.index, stage.etcd.authentication in ((41, False), (50, False), (60, True), (70, True)):
+        stage.time.passed += WATCHED
+        await stage.turn()
+
+    assert await stage.taken() == [41, 60]
+    assert sum(asked.startswith("log-in") for asked in stage.etcd.asked) == 2
+
+
+@pytest.mark.parametrize(
+    ("earlier", "is_told"), [((False, True), True), ((True,), True), ((True, False), False), ((False,), False)]
+)
+async def test_authentication_that_came_back_off_is_an_alarm_until_it_is_on(
+    stage: Stage, earlier: tuple[bool, ...], *, is_told: bool
+) -> None:
+    for index, on in enumerate(earlier, 90):
+        await stage.archive.save(
+            streamed(database(index, authentication=on)),
+            generation=1,
+            cluster_id="old",
+            registry_id="r",
+            by="b",
+            etcd_version="3.6.14",
+            members=(),
+            progress=lambda _: None,
+        )
+
+    await stage.turn()
+    assert ["serves everybody" in alarm for alarm in stage.backups.alarms()] == [True] * is_told
+
+    stage.etcd.index, stage.etcd.authentication = 50, True
+    stage.time.passed += WATCHED
+    await stage.turn()
+    assert stage.backups.alarms() == ()
 
 
 async def test_the_owner_takes_the_first_at_once_and_the_next_an_interval_later(stage: Stage) -> None:

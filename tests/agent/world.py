@@ -429,6 +429,10 @@ class Api:
         etcd, node = await self._answering(urls)
         return etcd.leader != "" and not etcd.members[node.child.member].is_learner
 
+    async def authenticates(self, urls: Sequence[str]) -> bool:
+        await self._answering(urls)
+        return False
+
     async def add_learner(self, urls: Sequence[str], peer_url: str) -> tuple[m.Id, tuple[m.Member, ...]]:
         etcd = await self._voter(urls)
         self._site.effects.append("api.add")

@@ -6,6 +6,7 @@ import asyncio
 import json
 import os
 import pty
+import shutil
 import sys
 from asyncio.subprocess import PIPE
 from typing import TYPE_CHECKING, Any
@@ -106,6 +107,17 @@ async def test_a_store_that_is_not_mounted_is_said_before_anybody_orders_a_birth
     result = await eco("recover", "--config", config)
 
     assert "is not there, and an agent would make one of this node's own: mount it" in " ".join(result.stderr.split())
+
+
+async def test_a_store_that_has_lost_only_its_charters_is_not_doubted(
+    eco: Eco, config: Path, registry: Registry, tmp_path: Path
+) -> None:
+    await registry.beat(Beat(1))
+    shutil.rmtree(next((tmp_path / "store").rglob("charters")))
+
+    result = await eco("recover", "--config", config)
+
+    assert (result.exit_code, result.stderr) == (0, "")
 
 
 @pytest.mark.parametrize("lost", [("--lost", "n2", "--lost", "n3"), ("--lost", "n2", "n3")])

@@ -178,6 +178,15 @@ def test_a_sign_of_life_that_is_older_than_the_snapshot_does_not_seem_to_say_tha
     assert seen.loss.endswith(says)
 
 
+@pytest.mark.parametrize(("older", "newer"), [(False, True), (False, False), (True, True), (True, False)])
+def test_a_snapshot_of_before_authentication_was_turned_on_comes_with_a_warning(*, older: bool, newer: bool) -> None:
+    chosen = replace(SNAPSHOT, key="snapshots/00000001/w.db.zst", consistent_index=1, authentication=older)
+
+    seen, _ = considered(look((chosen, replace(SNAPSHOT, authentication=newer)), gone=NAMES), snapshot=chosen.key)
+
+    assert ("etcd would serve everybody" in seen.loss) == (newer and not older)
+
+
 def test_a_snapshot_is_not_announced_as_if_somebody_had_read_it() -> None:
     older = replace(SNAPSHOT, key="snapshots/00000001/w.db.zst", consistent_index=1)
     unread = "if it is whole: that shows when it is read, and {} would take its place"

@@ -231,7 +231,7 @@ def test_a_learner_whose_voters_are_lost_makes_no_snapshot_ready_while_its_etcd_
     decision = tick(Memory(), replace(o, registry=Known(registry), archive=Known(ahead)), POLICY)
 
     lost = "of 2 voters b (wiped) and c (wiped) will not come back: quorum is lost for good"
-    assert decision.step == Hold(f"no quorum serves; {lost}, unless a leader turns up in the next seconds")
+    assert decision.step == Hold(f"no quorum serves; {lost}, unless a leader turns up after all")
 
 
 TERMINATED = Known(Group((Instance("a", "a"),), 3, ("b", "c"), identity="acct"))

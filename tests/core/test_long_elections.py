@@ -25,7 +25,7 @@ def test_voters_that_are_known_to_be_lost_are_not_said_to_be_awaited() -> None:
     at_first = tick(Memory(), o, POLICY)
 
     assert "b (wiped) and c (wiped) will not come back" in at_first.because
-    assert at_first.because.endswith("unless a leader turns up in the next seconds")
+    assert at_first.because.endswith("unless a leader turns up after all")
 
 
 def test_the_losses_of_an_earlier_generation_are_not_told_of_mine_where_the_store_was_rolled_back() -> None:

@@ -182,3 +182,48 @@ def test_no_recovery_is_ordered_while_a_quorum_serves_that_has_shut_the_agents_o
     a.shows("WAITING_FOR_QUORUM", 30)
     assert recover(a, *lost([b, c]), "--yes", "--no-follow").returncode == 0
     a.shows("FROZEN", 30)
+
+
+@pytest.mark.long
+def test_authentication_that_was_turned_on_by_hand_outlives_all_disks_or_is_missed_aloud(
+    new_fleet: Callable[..., Fleet],
+) -> None:
+    fleet = new_fleet("a", kind=Clear, extra={**QUICK, "etcd": {**QUICK["etcd"], **CHEAP}}).born()
+    node = fleet["a"]
+    etcdctl = [str(etcd_binary().with_name("etcdctl")), "--endpoints", node.url(2379)]
+
+    def newest() -> str:
+        return str(node.status().get("backup", {}).get("key", ""))
+
+    def turn_it_on() -> None:
+        eventually(lambda: "eco-agent" in node.etcd.call("auth/user/list", {}).get("users", ()), 30, "eco has a user")
+        before = eventually(newest, 30, "there is a snapshot")
+        for words in (["user", "add", f"root:{PASSWORDS['root']}"], ["auth", "enable"]):
+            subprocess.run([*etcdctl, *words], check=True, capture_output=True)
+        eventually(lambda: newest() != before, 45, "a snapshot follows", explain=node.tail)
+
+    def serves(generation: int) -> None:
+        told = lambda: (node.status().get("generation"), node.situation) == (generation, "SERVING")  # noqa: E731
+        eventually(told, 4 * SERVICE, f"generation {generation} serves", explain=node.tail)
+
+    def alarms() -> list[str]:
+        return [alarm for alarm in node.status()["alarms"] if "serves everybody" in alarm]
+
+    unguarded = eventually(newest, 30, "there is a snapshot")
+    turn_it_on()
+    destroy([node])
+    revive([node])
+    serves(2)
+    assert (refused(node), alarms()) == (True, [])
+
+    eventually(newest, 30, "generation 2 has a snapshot")
+    destroy([node])
+    order = recover(node, "--from", unguarded, "--accept-data-loss", "--yes", "--no-follow")
+    assert "etcd would serve everybody" in " ".join(order.stdout.split()), order.stdout + order.stderr
+    revive([node])
+    serves(3)
+    eventually(alarms, 30, "an alarm tells of it", explain=node.tail)
+    assert not refused(node)
+
+    turn_it_on()
+    eventually(lambda: not alarms(), 10, "the alarm is over")

@@ -1040,7 +1040,7 @@ FOUND = (
     mutant(
         "found: a snapshot for a new voter is taken again and again",
         "eco/core/schedule.py",
-        "return behind and changed",
+        "return is_behind(newest, status) and changed",
         "return changed",
         "tests/core/test_schedule.py::test_none_is_due_for_a_new_voter_that_would_not_become_the_newest",
     ),
@@ -2233,5 +2233,19 @@ FOUND = (
         "(self.covered or unread)",
         "self.covered",
         "tests/sim/test_traces_of_recoveries.py::test_a_survivor_whose_stamp_is_deleted_under_its_first_etcd_is_gone_on_from",
+    ),
+    mutant(
+        "found: no snapshot follows when authentication is turned on",
+        "eco/agent/backup.py",
+        "self._guarded and not newest.authentication",
+        "False",
+        "tests/agent/test_agent_backup.py::test_one_follows_when_authentication_is_turned_on_and_etcd_is_asked_no_more",
+    ),
+    mutant(
+        "found: authentication that was turned off by hand is an alarm",
+        "eco/core/schedule.py",
+        " and later.generation > earlier.generation",
+        "",
+        "tests/agent/test_agent_backup.py::test_authentication_that_came_back_off_is_an_alarm_until_it_is_on[earlier2-False]",
     ),
 )

@@ -98,7 +98,7 @@ def test_a_manifest_with_one_wrong_field_is_corrupt(field: str, value: object) -
         naming.described(json.dumps(told).encode(), KEY, "prod")
 
 
-OPTIONAL = {"version", "voters", "removed", "unsure", "seal"}
+OPTIONAL = {"version", "voters", "removed", "unsure", "authentication", "seal"}
 """What manifests of earlier times may lack."""
 
 

@@ -216,6 +216,8 @@ def _become(command: str, context: typer.Context) -> None:
     survey = _survey(home)
     heard = {answer.name: answer.serving for answer in answers(survey)}
     listed = sorted((seen.name for seen in survey), key=lambda name: (not heard.get(name), name not in heard))
+    if not listed and command == "recover":  # snapshots outlive all nodes; an order needs one that carries it out
+        fail(home.listing().shortfall)
     node = next(iter((*map(home.node, listed), *home.nodes())), None)
     if node is None:
         fail(f"there is no node in {home.root}")

@@ -28,6 +28,8 @@ if TYPE_CHECKING:
 
 BIRTH = 60.0
 """Seconds a detached start waits for the cluster to serve."""
+SILENCE = 10.0
+"""Seconds after which who waits for a cluster is told how it stands."""
 POLL = 0.1
 TRIES = 3
 DAYS = 365.0
@@ -122,7 +124,7 @@ def detach(home: Home) -> str:
             cwd=home.root,
             start_new_session=True,
         )
-    deadline, sentence = time.monotonic() + BIRTH, "starting"
+    deadline, sentence, told = time.monotonic() + BIRTH, "starting", time.monotonic()
     while child.poll() is None:
         if _has_begun(home):  # before that a dead supervisor's agents may answer, and my certificate is replaced
             survey = asyncio.run(ask_all(agents(home)))
@@ -137,6 +139,9 @@ def detach(home: Home) -> str:
             raise EcoError(
                 f"after {BIRTH:g} s still {sentence}; it goes on trying, see {home.log} and `eco dev status`"
             )
+        if time.monotonic() > told + SILENCE:
+            warn(f"still {sentence}")
+            told = time.monotonic()
         time.sleep(POLL)
     raise EcoError(f"it ended at once: {last_line(home.log)}; see {home.log}")
 

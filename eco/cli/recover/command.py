@@ -136,7 +136,9 @@ def consider(o: Observation, wish: wishes.Wish, policy: Policy) -> tuple[Prospec
 
 def _cautions(o: Observation, seen: Prospect, request: RecoverRequest | None, config: ConfigOption) -> Iterator[str]:
     """What a person should know before confirming anything; "" for nothing."""
-    if not seen.blind and View(o).charter is None and (doubt := finished(_doubt(configuration(config)))):
+    view = View(o)
+    is_blank = view.registry is not None and view.charter is None and not view.registry.alive.counter
+    if not seen.blind and is_blank and (doubt := finished(_doubt(configuration(config)))):
         yield f"the store tells of no cluster, but may not be the right one: {doubt}"
     if request is not None:
         yield picture.caution(seen, ordering.as_order(request))
