@@ -1,13 +1,15 @@
-"""Every voter on record is there, and no quorum comes: an etcd that tells nothing hides one that a person added."""
+"""An etcd runs, and no quorum comes: what its agent says and does."""
 
 from __future__ import annotations
 
 from msgspec.structs import replace
 
-from eco.core.decision import Memory
-from eco.core.model import Holding
+from eco.core.decision import Memory, Situation
+from eco.core.model import Cluster, Holding, Member, MemberStatus
+from eco.core.sight import Known
+from eco.core.steps import Stop
 from eco.core.tick import tick
-from tests.core.scenes import POLICY, RUNNING, mine, nothing, says, scene, settled
+from tests.core.scenes import POLICY, RUNNING, founding, mine, nothing, says, scene, settled, voter
 
 
 def test_what_has_lasted_for_minutes_is_not_called_an_election() -> None:
@@ -37,3 +39,25 @@ def test_the_losses_of_an_earlier_generation_are_not_told_of_mine_where_the_stor
 
     assert "lost for good" not in at_first.because
     assert "the registry has lost the charter of generation 2" in at_first.because
+
+
+def test_a_learner_that_names_a_lost_leader_does_not_say_that_it_catches_up() -> None:
+    learner = Cluster(MemberStatus("ma", "c1", "mb", 2, 50, 50, 7, is_learner=True), (), readable=False)
+    voters = founding(founders=(voter("b"),))
+    o = scene(mine(), {"b": nothing("b")}, charters=(voters,), process=RUNNING, mine=Known(learner))
+
+    assert (tick(Memory(), o, POLICY).situation, settled(o).situation) == (Situation.CATCHING_UP, Situation.RESEEDING)
+
+
+def test_each_of_those_who_are_too_few_takes_the_final_snapshot() -> None:
+    five = founding(founders=tuple(map(voter, "abcde")))
+    a, b = (MemberStatus(f"m{name}", "c1", "", 2, 50, 50, 7, is_learner=False) for name in "ab")
+    members = tuple(Member(v.member_id, v.name, v.peer_urls) for v in five.founders)
+    leaderless = Known(Cluster(a, members, readable=False, statuses={"mb": Known(b)}))
+    peers = {"b": says("b", Holding.RUNNING), **dict.fromkeys("cde")}
+    o = scene(mine(), peers, charters=(five,), process=RUNNING, mine=leaderless)
+
+    step = settled(replace(o, intent=replace(o.intent, stopping_since=o.now))).step
+
+    assert isinstance(step, Stop)
+    assert step.final

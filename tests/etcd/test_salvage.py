@@ -52,7 +52,12 @@ def reach(directory: Path, database: Database = DATABASE) -> tuple[int, int]:
     return log.last_term, log.last_index
 
 
-@settings(deadline=None, max_examples=300, suppress_health_check=[HealthCheck.function_scoped_fixture])
+@settings(
+    deadline=None,
+    max_examples=300,
+    report_multiple_bugs=False,
+    suppress_health_check=[HealthCheck.function_scoped_fixture],
+)
 @given(st.integers(0, 2300), st.one_of(st.binary(min_size=1, max_size=600), st.integers(1, 600).map(bytes)))
 def test_whatever_is_overwritten_what_is_found_was_written_so(tmp_path: Path, at: int, junk: bytes) -> None:
     writer, applied = written()

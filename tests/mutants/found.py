@@ -449,7 +449,7 @@ FOUND = (
         "eco/core/situation.py",
         "stands for election.\n    if recovery.due(view, memory, policy):",
         "stands for election.\n    if False:",
-        "tests/sim/test_scenarios.py::test_a_scenario_goes_as_it_is_written[a_quorum_is_lost_while_one_joins]",
+        "tests/core/test_long_elections.py::test_a_learner_that_names_a_lost_leader_does_not_say_that_it_catches_up",
     ),
     mutant(
         "found: who is alone and has moved looks for others",
@@ -905,10 +905,10 @@ FOUND = (
         "tests/sim/test_traces_of_recoveries.py::test_an_order_is_heard_while_etcd_dies_at_every_start",
     ),
     mutant(
-        "found: all that a database lacks is dropped with an entry that etcd dies of",
+        "found: what comes before an entry that etcd dies of is dropped with it",
         "eco/etcd/extract.py",
         "min(reached, index - 1)",
-        "0",
+        "min(reached, index - 2)",
         "tests/etcd/test_extract.py::test_what_was_acknowledged_before_a_committed_entry_that_etcd_dies_of_is_kept",
     ),
     mutant(

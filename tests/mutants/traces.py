@@ -581,7 +581,7 @@ TRACES = (
         "eco/core/stopping.py",
         "return not view.quorum_seen or not (heirs or (view.reports and affordable(view, view.o.me)))",
         "return not {name for name in _others_running(view) if name in view.reports}",
-        "tests/sim/test_ordinary_life.py::test_whatever_all_had_when_they_stopped_is_in_the_store",
+        "tests/core/test_long_elections.py::test_each_of_those_who_are_too_few_takes_the_final_snapshot",
     ),
     mutant(
         "a generation that a restored store has forgotten starts beside who serves",

@@ -287,13 +287,14 @@ def at_home(stage: Stage) -> bool:
     return healthy(stage.machines)(stage) and all(map(serving(stage).at_home, serving(stage).running.values()))
 
 
-def test_two_voters_that_have_each_others_address_are_listed_there_in_the_end() -> None:
+@pytest.mark.parametrize("throw", range(8))
+def test_two_voters_that_have_each_others_address_are_listed_there_in_the_end(throw: int) -> None:
     async def story(stage: Stage) -> None:
         swap_addresses(leader(stage), followers(stage)[0])
 
         await stage.until(at_home, WELL, "all are at home")
 
-    assert generations(told("abc", story)) == [1]
+    assert generations(told("abc", story, throw=throw)) == [1]
 
 
 def test_a_learner_that_has_swapped_addresses_with_a_voter_gets_its_vote() -> None:

@@ -166,7 +166,8 @@ def test_an_image_that_cannot_be_started_takes_nobodys_place() -> None:
     told("a", story, snapshots_every=OFTEN)
 
 
-def test_who_was_off_and_an_image_wait_for_no_damaged_disk() -> None:
+@pytest.mark.parametrize("throw", range(8))
+def test_who_was_off_and_an_image_wait_for_no_damaged_disk(throw: int) -> None:
     """c has everything, and its log can be read; b has missed the end, and a is from an image."""
 
     async def story(stage: Stage) -> None:
@@ -183,7 +184,7 @@ def test_who_was_off_and_an_image_wait_for_no_damaged_disk() -> None:
         on(stage)
         await stage.until(healthy("abc"), WELL, "well")
 
-    told("abc", story, snapshots_every=100 * OFTEN)
+    told("abc", story, snapshots_every=100 * OFTEN, throw=throw)
 
 
 def reboot(stage: Stage, names: str) -> None:
