@@ -13,7 +13,7 @@ from msgspec import Struct
 
 from eco.core import apart, membership, renewal, reseeding, seeding, setback, situation, stopping, upkeep
 from eco.core.decision import Memory, Situation
-from eco.core.model import Data, Exit, Member, Report, Running, Stopped
+from eco.core.model import Data, Exit, Id, Member, Report, Running, Stamp, Stopped, Voter
 from eco.core.policy import Policy
 from eco.core.steps import (
     AddSelf,
@@ -158,20 +158,25 @@ def _serve(view: View, memory: Memory, policy: Policy, because: str) -> Step:
 
 def _own(view: View) -> Step | None:
     """What a serving node does for itself: be registered, and be found at its address."""
-    mine, registry, disk = view.mine, view.registry, view.disk
+    mine, disk = view.mine, view.disk
     if mine is None or disk is None or view.covered:
         return None
-    generation, lost = disk.stamp.generation or 1, disk.stamp.generation > 0
-    if registry is not None and not view.founded_since(generation) and not (view.unshared or view.elsewhere):
-        voters = view.records(view.voters)
-        why = "the registry has lost its charter: register it again" if lost else "no charter names it: register it"
-        because = f"this cluster serves, and {why}"
-        return Adopt(view.free_number(generation), disk.stamp.token, mine.mine.cluster_id, voters, because)
+    if step := _register(view, disk.stamp, mine.mine.cluster_id, view.records(view.voters)):
+        return step
     charter = view.charter
     if charter is not None and disk.stamp.generation < charter.number and charter.cluster_id == mine.mine.cluster_id:
         because = f"my data is of generation {charter.number}: complete my stamp"
         return Enrol(charter.number, charter.token, mine.mine.member_id, mine.mine.cluster_id, because)
     return _address(view)
+
+
+def _register(view: View, stamp: Stamp, cluster_id: Id, voters: tuple[Voter, ...]) -> Adopt | None:
+    """The charter of a cluster that serves, where the registry that its members share has none."""
+    generation, lost = stamp.generation or 1, stamp.generation > 0
+    if view.registry is None or view.founded_since(generation) or view.unshared or view.elsewhere:
+        return None
+    why = "the registry has lost its charter: register it again" if lost else "no charter names it: register it"
+    return Adopt(view.free_number(generation), stamp.token, cluster_id, voters, f"this cluster serves, and {why}")
 
 
 def _register_anew(view: View, memory: Memory) -> Step | None:
@@ -259,7 +264,17 @@ def _newborn(view: View, memory: Memory, policy: Policy, _because: str) -> Step:
 
 def _blind(view: View, _memory: Memory, _policy: Policy, because: str) -> Step:
     # Where all are shut out no agent knows that it leads: each sees to it that no order outlives its outage.
-    return (reseeding.void(view) if view.shut_out and view.my_charter else None) or Hold(because)
+    void = reseeding.void(view) if view.shut_out and view.my_charter else None
+    return void or _register_unseen(view) or Hold(because)
+
+
+def _register_unseen(view: View) -> Adopt | None:
+    """A plain etcd that serves and turns eco away is registered as its disk had it at the start. Else the store would
+    know nothing of it: no survivor could be gone on from, and an empty cluster would follow the last disk."""
+    disk = view.disk
+    if not view.shut_out or disk is None or disk.stamp.generation or not (disk.cluster_id and view.logged):
+        return None
+    return _register(view, disk.stamp, disk.cluster_id, view.logged)
 
 
 def _wait(view: View, memory: Memory, policy: Policy, because: str) -> Step:
@@ -428,8 +443,8 @@ TABLE: tuple[Row, ...] = (
         Situation.BLIND,
         situation.blind,
         _blind,
-        "names what it cannot see; burns an order where its etcd serves all the same",
-        (Burn,),
+        "names what it cannot see; where its etcd serves all the same, burns an order, and registers a plain cluster",
+        (Burn, Adopt),
         "nothing",
     ),
     Row(

@@ -132,7 +132,7 @@ def _found(step: Found, view: View, policy: Policy) -> str:
 
 
 def _adopt(step: Adopt, view: View, memory: Memory) -> str:
-    if view.registry is None or view.disk is None or not (view.serving or _wanted_back(step, view)):
+    if view.registry is None or view.disk is None or not (view.serving or view.shut_out or _wanted_back(step, view)):
         return (
             "I3: only a cluster that serves is registered, or one that a person wants back; in a registry that is known"
         )

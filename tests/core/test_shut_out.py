@@ -6,11 +6,11 @@ import pytest
 from msgspec.structs import replace
 
 from eco.core.decision import Situation
-from eco.core.model import SHUT_OUT, Holding, Order, Running
+from eco.core.model import SHUT_OUT, Disk, Holding, Observation, Order, Running, Stamp
 from eco.core.sight import Unknown
-from eco.core.steps import Burn
+from eco.core.steps import Adopt, Burn, Hold
 from eco.core.tick import tick
-from tests.core.scenes import POLICY, bare, mine, nothing, says, scene, settled
+from tests.core.scenes import POLICY, bare, mine, nothing, says, scene, settled, url
 
 
 @pytest.mark.parametrize(
@@ -51,3 +51,37 @@ def test_an_empty_node_beside_it_does_not_say_that_no_quorum_serves() -> None:
     decision = settled(o)
 
     assert decision.because == f"b serves, and says: {SHUT_OUT}: denied"
+
+
+def plain() -> Disk:
+    """What was read of a plain etcd's data before it was started."""
+    stamp = Stamp("a", "ia", "na", "k", member_id="ma", cluster_id="c1", started=True)
+    return mine(stamp=stamp, peer_urls={f"m{name}": (url(name),) for name in "abc"})
+
+
+def unregistered() -> Observation:
+    return scene(plain(), {"b": None, "c": None}, charters=(), process=Running(1, 0.0), mine=Unknown(SHUT_OUT))
+
+
+def test_a_plain_cluster_is_registered_as_its_disk_has_it() -> None:
+    step = settled(unregistered()).step
+
+    assert isinstance(step, Adopt)
+    assert (step.number, step.cluster_id, [v.member_id for v in step.voters]) == (1, "c1", ["ma", "mb", "mc"])
+
+
+@pytest.mark.parametrize(
+    ("disk", "because"),
+    [
+        (plain(), "denied"),
+        (replace(plain(), peer_urls={}, cluster_id=""), SHUT_OUT),
+        (replace(plain(), stamp=mine().stamp), SHUT_OUT),
+    ],
+    ids=["without a quorum", "unread", "registered before"],
+)
+def test_nothing_else_is_registered_by_its_disk(disk: Disk, because: str) -> None:
+    o = scene(disk, {"b": None, "c": None}, charters=(), process=Running(1, 0.0), mine=Unknown(because))
+
+    decision = settled(o)
+
+    assert (type(decision.step), decision.refused) == (Hold, ())

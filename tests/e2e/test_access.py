@@ -15,6 +15,7 @@ from tests.e2e.patience import eventually
 from tests.e2e.processes import etcd_binary
 from tests.e2e.recovery import QUICK, SERVICE, STRENGTH, destroy, power_off, revive
 from tests.e2e.surfaces import drawn, surfaces
+from tests.e2e.test_adoption import plain_in_place_of
 from tests.e2e.test_operators_word import lost, orders, recover
 from tests.leaks import Secret, leaks
 
@@ -227,3 +228,26 @@ def test_authentication_that_was_turned_on_by_hand_outlives_all_disks_or_is_miss
 
     turn_it_on()
     eventually(lambda: not alarms(), 10, "the alarm is over")
+
+
+@pytest.mark.long
+def test_no_empty_cluster_follows_a_plain_one_that_has_never_let_the_agents_in(new_fleet: Callable[..., Fleet]) -> None:
+    fleet = new_fleet(kind=Clear, extra=QUICK)
+    nodes, plain = list(fleet.nodes.values()), plain_in_place_of(fleet, "a", "b", "c")
+    cluster = plain[0].etcd.standing().cluster_id
+    etcdctl = [str(etcd_binary().with_name("etcdctl")), "--endpoints", nodes[0].url(2379)]
+    for words in (["user", "add", f"root:{PASSWORDS['root']}"], ["auth", "enable"]):
+        subprocess.run([*etcdctl, *words], check=True, capture_output=True)
+    for etcd in plain:
+        etcd.end()
+    fleet.start()
+    for node in nodes:
+        node.explains("turns eco away.*root-password", 30)
+    eventually(fleet.charters, 15, "the cluster is registered", explain=fleet.picture)
+
+    destroy(nodes)
+    revive(nodes)
+
+    eventually(lambda: any("eco recover" in node.because for node in nodes), 60, "a person is asked")
+    assert [(one["origin"], one["cluster_id"]) for one in fleet.charters()] == [("adopted", cluster)]
+    assert not any(node.etcd_pid() for node in nodes)
