@@ -275,22 +275,23 @@ class Looker:
     async def _mine(self, instance: Instance | None, known: tuple[Instance, ...], deadline: float) -> Sight[Cluster]:
         if instance is None:
             return Unknown("my own address is not known")
-        sight = await _sight(deadline, self._own_cluster, (self.world.client_url(instance),), known, deadline)
+        sight = await _sight(deadline, self._cluster, (self.world.client_url(instance),), known, deadline)
         process = self.world.child.look()
         if (isinstance(sight, Known) or sight.because.startswith(SHUT_OUT)) and isinstance(process, Running):
             self.world.child.served()
             self._outgrown = process.pid
         return sight
 
-    async def _own_cluster(self, urls: tuple[str, ...], known: tuple[Instance, ...], deadline: float) -> Cluster:
+    async def _cluster(self, urls: tuple[str, ...], known: tuple[Instance, ...], deadline: float) -> Cluster:
+        """What is shown there; a refusal tells whether a quorum serves behind it."""
         try:
-            return await self._cluster(urls, known, deadline)
+            return await self._shown(urls, known, deadline)
         except Refused as denial:
             if await self.world.api.readable(urls):
                 raise Refused(f"{SHUT_OUT}: {denial}") from denial
             raise
 
-    async def _cluster(self, urls: tuple[str, ...], known: tuple[Instance, ...], deadline: float) -> Cluster:
+    async def _shown(self, urls: tuple[str, ...], known: tuple[Instance, ...], deadline: float) -> Cluster:
         """The cluster as the member behind `urls` shows it. A learner lists no members."""
         api = self.world.api
         mine, readable = await asyncio.gather(api.status(urls), api.readable(urls))

@@ -14,7 +14,7 @@ from eco.core.apart import BARE
 from eco.core.claims import UNLISTED, copied, electing, leaderless, other_data
 from eco.core.decision import CHARTER, Memory, Situation
 from eco.core.forgetting import gathering, outvoted
-from eco.core.model import Data, Exit, Holding, Medium, Presence, Running, Stopped, Verdict
+from eco.core.model import SHUT_OUT, Data, Exit, Holding, Medium, Presence, Running, Stopped, Verdict
 from eco.core.seeding import listed, may_have_served, obstacle_to_birth
 from eco.core.setback import unborn
 from eco.core.sight import Unknown
@@ -438,9 +438,12 @@ def _served_by_others(view: View) -> str:
 
 
 def _turned_away(view: View) -> str:
-    """Its agent has seen a read confirmed, and nobody can be let in or compared through it."""
+    """A read was confirmed, to its agent or to me, and nobody can be let in or compared through it."""
     shut = sorted(r.name for r in view.reports.values() if r.serving and r.situation == Situation.BLIND.value)
-    return f"{shut[0]} serves, and says: {view.reports[shut[0]].because}" if shut else ""
+    if shut:
+        return f"{shut[0]} serves, and says: {view.reports[shut[0]].because}"
+    refusal = view.o.theirs.because if isinstance(view.o.theirs, Unknown) else ""
+    return f"the cluster tells me nothing: {refusal}" if refusal.startswith(SHUT_OUT) else ""
 
 
 def _nobody(*, lasts: bool) -> str:

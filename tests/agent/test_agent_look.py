@@ -14,6 +14,7 @@ from eco.core.model import (
     NOT_ASKED,
     NOT_RUNNING,
     NOT_SERVED,
+    SHUT_OUT,
     ArchiveView,
     Beat,
     Data,
@@ -127,6 +128,17 @@ async def test_an_etcd_that_serves_and_turns_the_agent_away_has_served(site: Sit
     seen = (await a.look()).disk
     assert isinstance(seen, Known)
     assert (seen.value.last_index, seen.value.committed) == (0, 0)
+
+
+async def test_who_is_turned_away_by_the_etcd_of_a_peer_that_serves_says_so(site: Site) -> None:
+    """It has not learned the agents' secret, say, which that peer has."""
+    await site.alive("abc")
+    a, b, c = site.nodes.values()
+    await show(b, c)
+    a.child.end(Exit.CRASHED)
+    site.shut.update("bc")
+
+    assert unknown((await a.look()).theirs).startswith(SHUT_OUT)
 
 
 async def test_ports_are_tried_only_before_a_birth(site: Site) -> None:

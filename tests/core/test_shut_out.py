@@ -53,6 +53,15 @@ def test_an_empty_node_beside_it_does_not_say_that_no_quorum_serves() -> None:
     assert decision.because == f"b serves, and says: {SHUT_OUT}: denied"
 
 
+def test_nor_does_one_that_alone_is_turned_away() -> None:
+    peers = {"b": says("b", Holding.RUNNING, serving=True, situation=Situation.SERVING.value), "c": None}
+    o = replace(scene(bare(), peers), theirs=Unknown(f"{SHUT_OUT}: denied"))
+
+    decision = settled(o)
+
+    assert decision.because == f"the cluster tells me nothing: {SHUT_OUT}: denied"
+
+
 def plain() -> Disk:
     """What was read of a plain etcd's data before it was started."""
     stamp = Stamp("a", "ia", "na", "k", member_id="ma", cluster_id="c1", started=True)
