@@ -393,7 +393,7 @@ def blind(view: View, _memory: Memory, _policy: Policy) -> str:
         return "; ".join(missing)
     begun = disk.stamp.started or disk.stamp.join is not None
     if disk.data is Data.ABSENT and view.holding is Holding.LATE and not begun:
-        elsewhere = f"on volume {view.my_volume or 'unknown'}, not on the one recorded for me"
+        elsewhere = f"on volume {view.my_volume or 'unknown'}, not known to be the one that held my data"
         lost = f"say that it is lost: eco recover --lost {view.o.me}"
         otherwise = "wait for this member to be replaced" if view.quorum_seen else lost
         way_out = f"mount that one, correct etcd.data-dir, or {otherwise}"

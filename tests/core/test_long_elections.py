@@ -2,13 +2,16 @@
 
 from __future__ import annotations
 
+import pytest
 from msgspec.structs import replace
 
 from eco.core.decision import Memory, Situation
-from eco.core.model import Cluster, Holding, Member, MemberStatus
+from eco.core.model import Cluster, Holding, Member, MemberStatus, Running, Stopped
 from eco.core.sight import Known
 from eco.core.steps import Stop
+from eco.core.survivors import forgetful
 from eco.core.tick import tick
+from eco.core.view import View
 from tests.core.scenes import POLICY, RUNNING, founding, mine, nothing, says, scene, settled, voter
 
 
@@ -61,3 +64,13 @@ def test_each_of_those_who_are_too_few_takes_the_final_snapshot() -> None:
 
     assert isinstance(step, Stop)
     assert step.final
+
+
+@pytest.mark.parametrize(("process", "is_breach"), [(RUNNING, False), (Stopped(), True)])
+def test_an_only_voter_that_runs_lacks_nothing_by_what_was_read_before_its_start(
+    process: Running | Stopped, *, is_breach: bool
+) -> None:
+    learner = says("b", Holding.HOLDING, (2, 90), committed=90, is_learner=True)
+    o = scene(mine(), {"b": learner}, charters=(founding(founders=(voter("a"),)),), process=process)
+
+    assert bool(forgetful(View(o))) is is_breach

@@ -2190,7 +2190,7 @@ FOUND = (
         "eco/core/survivors.py",
         "== [Holding.RUNNING]:",
         "== []:",
-        "tests/sim/test_chaos.py::test_an_only_voter_that_answers_its_agent_too_slowly_is_not_taken_for_set_back",
+        "tests/core/test_long_elections.py::test_an_only_voter_that_runs_lacks_nothing_by_what_was_read_before_its_start",
     ),
     mutant(
         "found: a term that came to nothing is another history",
@@ -2247,5 +2247,19 @@ FOUND = (
         " and later.generation > earlier.generation",
         "",
         "tests/agent/test_agent_backup.py::test_authentication_that_came_back_off_is_an_alarm_until_it_is_on[earlier2-False]",
+    ),
+    mutant(
+        "found: a plain cluster that turns the agents away is not registered",
+        "eco/core/lifecycle.py",
+        "void or _register_unseen(view) or",
+        "void or",
+        "tests/core/test_shut_out.py::test_a_plain_cluster_is_registered_as_its_disk_has_it",
+    ),
+    mutant(
+        "found: who is turned away by a peer's etcd says that no quorum serves",
+        "eco/core/situation.py",
+        'if refusal.startswith(SHUT_OUT) else ""',
+        'if False else ""',
+        "tests/core/test_shut_out.py::test_nor_does_one_that_alone_is_turned_away",
     ),
 )

@@ -345,7 +345,7 @@ def test_disks_that_were_persistent_are_not_lost_because_the_next_ones_are_ephem
         await stage.for_seconds(2 * LONG)
 
         assert generations(stage) == [1]
-        assert "not on the one recorded for me" in says(stage.machines["a"])
+        assert "not known to be the one that held my data" in says(stage.machines["a"])
         for key in [each for each in stage.store.objects if "/snapshots/" in each]:
             del stage.store.objects[key]
         stage.judge.obeying = True

@@ -42,7 +42,7 @@ PREPARED = {
         "unmount b\nexpect b BLIND within 1m\nwait 5s",
         "c",
         ("b",),
-        ("this directory is empty", "not on the one recorded for me"),
+        ("this directory is empty", "not known to be the one that held my data"),
     ),
     "misconfigured": Prepared(
         "A setting is wrong",
