@@ -20,6 +20,7 @@ import logging
 import os
 import re
 import time
+from contextlib import suppress
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from msgspec import Struct
@@ -57,6 +58,8 @@ _ALARMS = {"NOSPACE": 1, "CORRUPT": 2}
 _DEACTIVATE = 2
 _TARGET = re.compile(rb"\x08\x01\x12.([0-9]+\.[0-9]+\.[0-9]+)", re.DOTALL)
 """A `DowngradeInfo` that is enabled, and its target."""
+_NOBODY = "nobody"
+"""A token that no etcd has given out."""
 WRONG_LOGIN = "authentication failed"
 """Said of a user that is not there, and of a wrong password; without a quorum a log-in times out instead."""
 
@@ -150,8 +153,17 @@ class EtcdClient:
         return bool(_named(reply.header.member_id))
 
     async def authenticates(self, urls: Sequence[str]) -> bool:
-        """Tell whether authentication is on, by how a log-in of nobody fails: `AuthStatus` is an entry in the log."""
+        """Tell whether authentication is on: `AuthStatus` is an entry in the log.
+
+        Where it is off, no request fails, which etcd's stock alerts would count: a read with any token is served.
+        Before 3.5.10 it is not, so that only how a log-in of nobody fails tells that it is on.
+        """
         try:
+            with suppress(Denied):
+                await self._ask(
+                    urls, self._look, "kv.Range", "RangeRequest", token=_NOBODY, key=RESERVED_KEY, serializable=True
+                )
+                return False
             await self._ask(urls, self._look, "auth.Authenticate", "AuthenticateRequest")
         except (Unavailable, Refused) as fault:
             return WRONG_LOGIN in str(fault)

@@ -117,8 +117,9 @@ class Wire:
         self._entering = asyncio.Lock()
         self._pause, self._not_before = LOGIN_PAUSE, -LOGIN_PACE
 
-    async def call(self, url: str, method: str, request: str, timeout: float, **fields: Any) -> Any:  # noqa: ASYNC109
-        """Call `method` (such as "kv.Range") at `url` with a `request` message of these fields.
+    async def call(self, url: str, method: str, request: str, timeout: float, token: str = "", **fields: Any) -> Any:  # noqa: ASYNC109
+        """Call `method` (such as "kv.Range") at `url` with a `request` message of these fields; with a `token`, as
+        whom that names, and nobody is logged in.
 
         Gives the reply within `timeout` seconds. Raises `Unavailable`, `Refused`, `Corrupt`.
         """
@@ -127,6 +128,8 @@ class Wire:
         connection = self._open.get(to) or self._dialled(*to)
         connection.used = max(connection.used, time.monotonic() + timeout)
         message = getattr(messages, request)(**fields)
+        if token:
+            return await self._sent(_Connection(connection.channel, token), method, message, url, timeout)
         end = time.monotonic() + timeout
         for _ in range(2):  # with the newest token, and then with one of its own
             shown = connection.token

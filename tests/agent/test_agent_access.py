@@ -115,6 +115,16 @@ async def test_etcd_and_its_snapshot_tell_whether_authentication_is_on_and_askin
         assert (await api.status(urls)).applied_index == before.applied_index
 
 
+async def test_asking_about_authentication_that_is_off_fails_no_request(chief: Chief) -> None:
+    """etcd's stock alert, etcdHighNumberOfFailedGRPCRequests, goes by the share of each method that fails."""
+    await chief.turn()
+    before = failed_requests(chief)
+
+    assert not await chief.api.authenticates(chief.server.urls)
+
+    assert failed_requests(chief) == before
+
+
 @pytest.mark.parametrize("lost", ["its user", "the secret"])
 async def test_an_agent_that_is_shut_out_says_how_it_is_let_in_again(lost: str, chief: Chief) -> None:
     await chief.turn()
@@ -191,11 +201,19 @@ async def test_the_secret_is_held_against_the_registrys_and_given_back_by_who_le
     assert chief.shared.held(LOGIN) == secret
 
 
-def calls_about_users(chief: Chief) -> int:
-    """By etcd's own count. Its applied index would not do: it writes entries of its own after a start."""
+def counted(chief: Chief, metric: str) -> int:
     with urlopen(f"{chief.server.at.client_url}/metrics", timeout=10) as answer:  # noqa: S310 - on loopback
         metrics = answer.read().decode()
-    return sum(map(int, re.findall(r'(?m)^grpc_server_started_total{grpc_method="User.* (\d+)$', metrics)))
+    return sum(map(int, re.findall(rf"(?m)^{metric}.* (\d+)$", metrics)))
+
+
+def failed_requests(chief: Chief) -> int:
+    return counted(chief, 'grpc_server_handled_total{grpc_code="(?!OK)')
+
+
+def calls_about_users(chief: Chief) -> int:
+    """By etcd's own count. Its applied index would not do: it writes entries of its own after a start."""
+    return counted(chief, 'grpc_server_started_total{grpc_method="User')
 
 
 async def test_a_paused_agent_changes_nothing(chief: Chief) -> None:
