@@ -230,8 +230,7 @@ class Backups:
 
     async def _due(self, view: View, *, asked: bool) -> SnapshotOutcome:
         mine = self._owns(view)
-        if mine:
-            await self._mind_authentication(view)
+        await self._mind_authentication(view, mine=mine)
         if not asked and self._listed is not None and not self._emptied:
             if isinstance(self._decided(view, _status(view)), Wait):
                 return SnapshotOutcome("the next one is not due yet")
@@ -257,12 +256,12 @@ class Backups:
             self.changed()
         return SnapshotOutcome("another node takes it")
 
-    async def _mind_authentication(self, view: View) -> None:
-        """Now and then, ask whether it was turned on since the newest snapshot."""
+    async def _mind_authentication(self, view: View, *, mine: bool) -> None:
+        """Now and then, the owner asks whether it was turned on since the newest snapshot. A yes lasts one turn."""
         newest = self._newest(view)
-        if newest is None or newest.authentication or not is_behind(newest, _status(view)):
+        if not mine or newest is None or newest.authentication or not is_behind(newest, _status(view)):
             self._guarded = False
-        elif self.world.now() - self._minded_at >= self._watched:
+        elif self._guarded or self.world.now() - self._minded_at >= self._watched:
             self._minded_at = self.world.now()
             self._guarded = await self.world.api.authenticates(self._urls(view))
 
@@ -559,7 +558,8 @@ class Backups:
             told.append(f"snapshots fail on this node: {self._trouble}")
         if missed := self._missed():
             told.append(_late(self._newest(view), missed))
-        if self._owner_since is not None and self._listed is not None and (last := unguarded(self._listed.snapshots)):
+        may_be_off = self._owner_since is not None and not self._guarded
+        if may_be_off and self._listed is not None and (last := unguarded(self._listed.snapshots)):
             told.append(_OPEN.format(last.key))
         return tuple(told)
 

@@ -211,6 +211,19 @@ async def test_one_follows_when_authentication_is_turned_on_and_etcd_is_asked_no
     assert sum(asked.startswith("log-in") for asked in stage.etcd.asked) == 2
 
 
+async def of_an_earlier_generation(stage: Stage, index: int, *, authentication: bool) -> None:
+    await stage.archive.save(
+        streamed(database(index, authentication=authentication)),
+        generation=1,
+        cluster_id="old",
+        registry_id="r",
+        by="b",
+        etcd_version="3.6.14",
+        members=(),
+        progress=lambda _: None,
+    )
+
+
 @pytest.mark.parametrize(
     ("earlier", "is_told"), [((False, True), True), ((True,), True), ((True, False), False), ((False,), False)]
 )
@@ -218,16 +231,7 @@ async def test_authentication_that_came_back_off_is_an_alarm_until_it_is_on(
     stage: Stage, earlier: tuple[bool, ...], *, is_told: bool
 ) -> None:
     for index, on in enumerate(earlier, 90):
-        await stage.archive.save(
-            streamed(database(index, authentication=on)),
-            generation=1,
-            cluster_id="old",
-            registry_id="r",
-            by="b",
-            etcd_version="3.6.14",
-            members=(),
-            progress=lambda _: None,
-        )
+        await of_an_earlier_generation(stage, index, authentication=on)
 
     await stage.turn()
     assert ["serves everybody" in alarm for alarm in stage.backups.alarms()] == [True] * is_told
@@ -236,6 +240,31 @@ async def test_authentication_that_came_back_off_is_an_alarm_until_it_is_on(
     stage.time.passed += WATCHED
     await stage.turn()
     assert stage.backups.alarms() == ()
+
+
+async def test_etcd_is_not_said_to_serve_everybody_while_it_does_not_and_snapshots_fail(stage: Stage) -> None:
+    await of_an_earlier_generation(stage, 90, authentication=True)
+    await stage.turn()
+
+    stage.etcd.index, stage.etcd.authentication, stage.etcd.breaks = 50, True, Unavailable("it breaks off")
+    stage.time.passed += WATCHED
+    await stage.turn()
+
+    assert await stage.taken() == [90, 41]
+    assert stage.backups.alarms() == ()
+
+
+async def test_authentication_that_is_off_again_before_its_snapshot_costs_no_more(stage: Stage) -> None:
+    await stage.turn()
+    stage.etcd.index, stage.etcd.authentication, stage.etcd.breaks = 50, True, Unavailable("it breaks off")
+    stage.time.passed += WATCHED
+    await stage.turn()
+
+    stage.etcd.authentication, stage.etcd.breaks = False, None
+    for stage.etcd.index in range(60, 70):
+        await stage.turn()
+
+    assert await stage.taken() == [41]
 
 
 async def test_the_owner_takes_the_first_at_once_and_the_next_an_interval_later(stage: Stage) -> None:
