@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from eco.sim.stage import Stage, healthy
-from tests.sim.stories import INSTANT, WELL, followers, founded, isolate, told, wipe
+from tests.sim.stories import INSTANT, LONG, WELL, followers, founded, isolate, leader, told, wipe
 from tests.sim.test_reverts_and_more import off, on
 
 
@@ -131,3 +131,23 @@ def test_that_of_a_member_which_was_long_cut_off_tells_no_seconds_of_loss() -> N
         assert loss.seconds is None
 
     told("abc", story, loses=True)
+
+
+@pytest.mark.parametrize("how", ["cut", "denied"])
+def test_a_leader_without_the_store_is_not_left_alone_with_the_final_snapshot(how: str) -> None:
+    async def story(stage: Stage) -> None:
+        await stage.for_seconds(60)
+        last = leader(stage)
+        getattr(stage.store, how).add(last.name)
+        await stage.for_seconds(LONG)
+        for follower in followers(stage):  # else the leader may hand over, and be the first to stop
+            follower.stop_agent()
+        await stage.for_seconds(5)
+        last.stop_agent()
+        await stage.for_seconds(LONG)
+        await stop_all(stage)
+
+        stage.store.heal()
+        await said_after_all_disks_are_lost(stage)
+
+    told("abc", story)
