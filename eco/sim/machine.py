@@ -161,7 +161,7 @@ class Machine:
         """The directory of an etcd that has ended, with a true database, by whose content the stage knows what was
         applied."""
         files = self.volume.files
-        path = self.side_path(0) / DATABASE
+        path = self.side_path(-1) / DATABASE  # 0 is the scratch directory, which is cleared
         if files is not None and files.applied is not None:
             path.parent.mkdir()
             path.write_bytes(self.stage.new_database(files.applied))

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from eco.sim.stage import Stage, healthy
-from tests.sim.stories import INSTANT, LONG, WELL, followers, founded, isolate, leader, told, wipe
+from tests.sim.stories import INSTANT, LONG, WELL, destroy, followers, founded, isolate, leader, told, wipe
 from tests.sim.test_reverts_and_more import off, on
 
 
@@ -149,5 +149,26 @@ def test_a_leader_without_the_store_is_not_left_alone_with_the_final_snapshot(ho
 
         stage.store.heal()
         await said_after_all_disks_are_lost(stage)
+
+    told("abc", story)
+
+
+def test_what_the_log_alone_holds_outlasts_a_store_that_fails_after_the_database_is_stored() -> None:
+    async def story(stage: Stage) -> None:
+        await stage.for_seconds(60)
+        last = followers(stage)[0]
+        files, before = last.volume.files, len(stage.judge.stored)
+        assert files is not None
+        await stage.until(lambda _: files.log is not files.applied, WELL, "its log holds more", every=INSTANT)
+        destroy(stage, stage.machines.keys() - {last.name})
+        last.stop_agent()
+        await stage.until(lambda _: len(stage.judge.stored) > before, WELL, "its database is stored", every=INSTANT)
+
+        stage.store.down = "503"
+        await stage.for_seconds(10)
+        stage.store.recover()
+        await stage.until(lambda _: last.agent is None, WELL, "stopped")
+
+        assert files.log in [stored.log for stored in stage.judge.stored.values()]
 
     told("abc", story)
