@@ -2262,4 +2262,25 @@ FOUND = (
         'if False else ""',
         "tests/core/test_shut_out.py::test_nor_does_one_that_alone_is_turned_away",
     ),
+    mutant(
+        "found: the final snapshot is left to a leader without the store",
+        "eco/core/stopping.py",
+        "r.stopping and (r.unable or r.save_fails)",
+        "False",
+        "tests/sim/test_final_snapshots.py::test_a_leader_without_the_store_is_not_left_alone_with_the_final_snapshot",
+    ),
+    mutant(
+        "found: etcd is said to serve everybody while snapshots fail",
+        "eco/agent/backup.py",
+        "is not None and not self._guarded",
+        "is not None",
+        "tests/agent/test_agent_backup.py::test_etcd_is_not_said_to_serve_everybody_while_it_does_not_and_snapshots_fail",
+    ),
+    mutant(
+        "found: asking about authentication fails a request",
+        "eco/etcd/client.py",
+        "                return False\n            await self._ask",
+        "                pass\n            await self._ask",
+        "tests/agent/test_agent_access.py::test_asking_about_authentication_that_is_off_fails_no_request",
+    ),
 )
