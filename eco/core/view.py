@@ -940,8 +940,9 @@ class View:
     @cached_property
     def ousted(self) -> frozenset[Id]:
         """The voters that my data does without, where they are most of those that serve, or of every set that may be in
-        force, and it has removed some of them, or all that it knew: no agent does that. Without any record, whom it has
-        removed to be alone. None where it was seen to serve with so few, or the records are older than my join."""
+        force, and it has removed some of them, or all that it knew: no agent does that. Without a record to go by, whom
+        it has removed to be alone. None where it was seen to serve with so few, or the records are older than my join.
+        """
         disk = self.disk
         if disk is None or 0 < disk.stamp.voters <= len(disk.peer_urls):
             return frozenset()
@@ -950,12 +951,19 @@ class View:
         sets = [{voter.member_id for voter in voters} for voters in self.voter_sets]
         if self.quorum_seen:
             sets = [{member.id for member in self.voters}]
-        elif not sets:
+        elif not sets or self._unseen:
             return removed if alone and len(removed) > 1 else frozenset()
         elif disk.stamp.started and self.my_id not in self.recorded:
             return frozenset()
         most = all(len(ids - kept) >= majority(len(ids)) and (removed & ids or alone) for ids in sets)
         return frozenset(set.intersection(*sets) - kept - {self.my_id}) if removed and most else frozenset()
+
+    @property
+    def _unseen(self) -> bool:
+        """The cluster was adopted, and has shown itself to no agent since: its charter may be what one disk had at a
+        start, and no roster follows what a person changes."""
+        adopted = self.charter is not None and self.charter.origin is Origin.ADOPTED
+        return adopted and self.registry is not None and not (self.rosters or self.registry.alive.counter)
 
     @property
     def forced(self) -> bool:

@@ -6,11 +6,11 @@ import pytest
 from msgspec.structs import replace
 
 from eco.core.decision import Situation
-from eco.core.model import SHUT_OUT, Disk, Holding, Observation, Order, Running, Stamp
+from eco.core.model import SHUT_OUT, Beat, Disk, Holding, Observation, Order, Origin, Running, Stamp
 from eco.core.sight import Unknown
-from eco.core.steps import Adopt, Burn, Hold
+from eco.core.steps import Adopt, Burn, Hold, Start
 from eco.core.tick import tick
-from tests.core.scenes import POLICY, bare, mine, nothing, says, scene, settled, url
+from tests.core.scenes import POLICY, bare, founding, mine, nothing, says, scene, settled, url
 
 
 @pytest.mark.parametrize(
@@ -94,3 +94,21 @@ def test_nothing_else_is_registered_by_its_disk(disk: Disk, because: str) -> Non
     decision = settled(o)
 
     assert (type(decision.step), decision.refused) == (Hold, ())
+
+
+@pytest.mark.parametrize(
+    ("others", "beats", "is_started"),
+    [("bc", 0, True), ("", 0, False), ("bc", 1, False)],
+    ids=["replaced", "forced", "seen to serve"],
+)
+def test_a_charter_that_was_read_off_a_disk_does_not_call_a_change_of_members_forced(
+    others: str, beats: int, *, is_started: bool
+) -> None:
+    """Agents that are turned away write no roster: b and c were replaced by hand, in a cluster that served."""
+    kept = {"ma": (url("a"),)} | {f"new {name}": (url(name),) for name in others}
+    disk, charter = replace(plain(), peer_urls=kept, removed=("mb", "mc")), replace(founding(), origin=Origin.ADOPTED)
+
+    decision = settled(scene(disk, {"b": None, "c": None}, charters=(charter,), alive=Beat(beats)))
+
+    assert isinstance(decision.step, Start) is is_started
+    assert ("--force-new-cluster" in decision.because) is not is_started
