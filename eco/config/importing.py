@@ -90,6 +90,7 @@ class _Translation:
         """The whole file."""
         eco: dict[str, object] = {
             "cluster": "etcd",
+            "birth": "manual",  # it has lived, which no store tells before an agent has seen it serve
             "listen-address": self._listen_address(),
             "etcd": _given(self._etcd()),
             "asg": self._group(),

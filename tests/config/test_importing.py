@@ -71,6 +71,11 @@ async def test_a_command_line_becomes_a_member_with_its_peers(desk: Desk) -> Non
     assert config.listen_address == ""
 
 
+def test_no_empty_cluster_takes_the_place_of_an_imported_one_unasked(desk: Desk) -> None:
+    """Until an agent has seen it serve, nothing but this file and its disks tell that it has lived."""
+    assert not adopted(desk, LINE).policy.born_unasked
+
+
 def test_a_list_a_shells_text_and_a_running_process_say_the_same(desk: Desk) -> None:
     cmdline = desk.directory / "cmdline"
     cmdline.write_bytes(b"\0".join(word.encode() for word in LINE) + b"\0")
