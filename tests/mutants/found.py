@@ -2283,4 +2283,11 @@ FOUND = (
         "                pass\n            await self._ask",
         "tests/agent/test_agent_access.py::test_asking_about_authentication_that_is_off_fails_no_request",
     ),
+    mutant(
+        "found: a charter that was read off a disk calls a change of members forced",
+        "eco/core/view.py",
+        "elif not sets or self._unseen:",
+        "elif not sets:",
+        "tests/core/test_shut_out.py::test_a_charter_that_was_read_off_a_disk_does_not_call_a_change_of_members_forced",
+    ),
 )
