@@ -7,9 +7,11 @@ from typing import TYPE_CHECKING
 from eco.agent.campaign import campaign
 from eco.etcd.datadir import EtcdDirectory
 from eco.etcd.flags import EtcdSettings
-from tests.etcd.servers import serving, until
+from tests.etcd.servers import SERVING, serving, until
 
 if TYPE_CHECKING:
+    from collections.abc import Awaitable, Callable
+
     from tests.etcd.servers import Server
     from tests.etcd.workbench import Bench
 
@@ -18,7 +20,8 @@ PATIENT = ("--heartbeat-interval=5000", "--election-timeout=50000", "--initial-e
 TOLD = "received MsgTimeoutNow"
 
 
-async def started_and_told(bench: Bench, size: int) -> Server:
+async def restarted(bench: Bench, size: int) -> tuple[Server, Callable[[], Awaitable[None]]]:
+    """The first member, and what tells it to stand."""
     servers = bench.cluster(size)
     async with serving(servers, bench.client):
         for server in servers:
@@ -33,16 +36,20 @@ async def started_and_told(bench: Bench, size: int) -> Server:
     urls = (server.at.peer_url,)
     server.flags = (*PATIENT, "--log-level=info")
     server.start()
-    await campaign(
-        bench.binaries, EtcdSettings(server.name, server.directory, server.urls, server.urls, urls, urls), disk
-    )
-    return server
+    settings = EtcdSettings(server.name, server.directory, server.urls, server.urls, urls, urls)
+    return server, lambda: campaign(bench.binaries, settings, disk)
 
 
 async def test_an_only_voter_serves_without_a_time_out(each: Bench) -> None:
-    server = await started_and_told(each, 1)
+    """Told again: raft does not stand while it applies a change of members, as after a start on so young a log."""
+    server, tell = await restarted(each, 1)
+
+    async def serves() -> bool:
+        await tell()
+        return await each.client.readable(server.urls)
+
     try:
-        await server.served(each.client)
+        await until(serves, SERVING, "it serves")
     finally:
         server.kill()
 
@@ -50,13 +57,14 @@ async def test_an_only_voter_serves_without_a_time_out(each: Bench) -> None:
 
 
 async def test_one_of_three_is_left_to_itself(bench: Bench) -> None:
-    server = await started_and_told(bench, 3)
+    server, tell = await restarted(bench, 3)
     log = bench.home / "a.log"
 
     async def is_open() -> bool:
         return "serving peer traffic" in log.read_text()
 
     try:
+        await tell()
         await until(is_open, 20, "it hears its peers")
     finally:
         server.kill()
