@@ -166,8 +166,16 @@ class View:
     @cached_property
     def reports(self) -> dict[str, Report]:
         """The peers that report, by name."""
-        told = {name: sight.value for name, sight in self.o.peers.items() if isinstance(sight, Known)}
+        told = {name: self._numbered(sight.value) for name, sight in self.o.peers.items() if isinstance(sight, Known)}
         return {name: replace(r, aside=self._ours(r.aside, name)) if r.aside else r for name, r in told.items()}
+
+    def _numbered(self, report: Report) -> Report:
+        """With the generation that it would tell if it had the store: the stamp of adopted data names none before its
+        agent has seen into the cluster, which one that is turned away never does."""
+        charter = self.charter
+        if report.generation or charter is None or report.cluster_id != charter.cluster_id:
+            return report
+        return replace(report, generation=charter.number)
 
     @cached_property
     def inspected(self) -> frozenset[str]:

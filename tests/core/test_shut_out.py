@@ -10,7 +10,7 @@ from eco.core.model import SHUT_OUT, Beat, Disk, Holding, Observation, Order, Or
 from eco.core.sight import Unknown
 from eco.core.steps import Adopt, Burn, Hold, Start
 from eco.core.tick import tick
-from tests.core.scenes import POLICY, bare, founding, mine, nothing, says, scene, settled, url
+from tests.core.scenes import POLICY, bare, founding, mine, nothing, says, scene, settled, url, voter
 
 
 @pytest.mark.parametrize(
@@ -112,3 +112,17 @@ def test_a_charter_that_was_read_off_a_disk_does_not_call_a_change_of_members_fo
 
     assert isinstance(decision.step, Start) is is_started
     assert ("--force-new-cluster" in decision.because) is not is_started
+
+
+@pytest.mark.parametrize("serving", [False, True])
+def test_a_member_that_neither_the_charter_nor_its_own_stamp_knows_of_is_awaited_without_the_store(
+    *, serving: bool
+) -> None:
+    """c has taken the place of a voter by hand. Turned away, its agent has never completed its stamp."""
+    charter = replace(founding(founders=tuple(map(voter, "axy"))), origin=Origin.ADOPTED)
+    disk = replace(plain(), stamp=mine(pledge=2, lost="xy").stamp, removed=("mx", "my"))
+    c = says("c", Holding.RUNNING, (0, 0), generation=0, registry_id="", serving=serving)
+
+    step = settled(scene(disk, {"c": c}, charters=(charter,), gone=("x", "y"), alive=Beat(0))).step
+
+    assert step == Hold("awaiting c, which holds data and has not frozen it for number 2")
