@@ -2290,4 +2290,11 @@ FOUND = (
         "elif not sets:",
         "tests/core/test_shut_out.py::test_a_charter_that_was_read_off_a_disk_does_not_call_a_change_of_members_forced",
     ),
+    mutant(
+        "found: a peer whose stamp names no generation is passed over",
+        "eco/core/view.py",
+        "return replace(report, generation=charter.number)",
+        "return report",
+        "tests/core/test_shut_out.py::test_a_member_that_neither_the_charter_nor_its_own_stamp_knows_of_is_awaited_without_the_store",
+    ),
 )
