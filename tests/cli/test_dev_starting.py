@@ -1,6 +1,9 @@
 from __future__ import annotations
 
 import asyncio
+import os
+import subprocess
+import sys
 from typing import TYPE_CHECKING
 
 import pytest
@@ -49,3 +52,13 @@ def test_no_quorum_is_awaited_of_a_cluster_that_does_not_run(tmp_path: Path) -> 
 
     with pytest.raises(EcoError, match="no dev cluster runs"):
         starting.await_quorum(home)
+
+
+def test_where_every_node_was_terminated_a_recovery_asks_for_another(tmp_path: Path) -> None:
+    home = Home(tmp_path)
+    group.write(home.group_file, home.found(1, "127.70.0.1", plain=True).without("n1"))
+    argv, there = [sys.executable, "-m", "eco.cli", "dev", "recover"], {**os.environ, "ECO_DEV_DIR": str(tmp_path)}
+
+    ended = subprocess.run(argv, env=there, capture_output=True, text=True, timeout=60, check=False)
+
+    assert (ended.returncode, ended.stderr) == (1, f"eco: {home.listing().shortfall}\n")

@@ -511,3 +511,12 @@ def test_no_empty_cluster_is_advised_while_the_snapshots_are_not_known() -> None
 
     assert "--accept-data-loss" in none.remedies[0]
     assert unknown.remedies == ()
+
+
+@pytest.mark.parametrize(("beats", "says"), [(9, "has lost its charters"), (0, "there is nothing to recover")])
+def test_a_store_without_charters_is_not_said_to_know_nothing_where_it_has_a_sign_of_life(
+    beats: int, says: str
+) -> None:
+    o = replace(look(gone=NAMES), registry=Known(RegistryView("r", "k", alive=Beat(beats))))
+
+    assert says in considered(o)[1]
