@@ -13,7 +13,7 @@ from msgspec import Struct
 
 from eco.core import apart, membership, renewal, reseeding, seeding, setback, situation, stopping, upkeep
 from eco.core.decision import Memory, Situation
-from eco.core.model import Data, Exit, Id, Member, Report, Running, Stamp, Stopped, Voter
+from eco.core.model import Data, Exit, Id, Member, Report, Running, Stamp, Stopped
 from eco.core.policy import Policy
 from eco.core.steps import (
     AddSelf,
@@ -161,7 +161,7 @@ def _own(view: View) -> Step | None:
     mine, disk = view.mine, view.disk
     if mine is None or disk is None or view.covered:
         return None
-    if step := _register(view, disk.stamp, mine.mine.cluster_id, view.records(view.voters)):
+    if step := _register(view, disk.stamp, mine.mine.cluster_id):
         return step
     charter = view.charter
     if charter is not None and disk.stamp.generation < charter.number and charter.cluster_id == mine.mine.cluster_id:
@@ -170,11 +170,12 @@ def _own(view: View) -> Step | None:
     return _address(view)
 
 
-def _register(view: View, stamp: Stamp, cluster_id: Id, voters: tuple[Voter, ...]) -> Adopt | None:
+def _register(view: View, stamp: Stamp, cluster_id: Id) -> Adopt | None:
     """The charter of a cluster that serves, where the registry that its members share has none."""
     generation, lost = stamp.generation or 1, stamp.generation > 0
     if view.registry is None or view.founded_since(generation) or view.unshared or view.elsewhere:
         return None
+    voters = view.logged if view.shut_out else view.records(view.voters)
     why = "the registry has lost its charter: register it again" if lost else "no charter names it: register it"
     return Adopt(view.free_number(generation), stamp.token, cluster_id, voters, f"this cluster serves, and {why}")
 
@@ -274,7 +275,7 @@ def _register_unseen(view: View) -> Adopt | None:
     disk = view.disk
     if not view.shut_out or disk is None or disk.stamp.generation or not (disk.cluster_id and view.logged):
         return None
-    return _register(view, disk.stamp, disk.cluster_id, view.logged)
+    return _register(view, disk.stamp, disk.cluster_id)
 
 
 def _wait(view: View, memory: Memory, policy: Policy, because: str) -> Step:
