@@ -176,6 +176,9 @@ class Registry(Protocol):
     async def greet(self, incarnation: str, nonce: str, *, authority: int = 0) -> None:
         """Write my nonce, for the others to read back; idempotent."""
 
+    async def sight(self, cluster_id: Id) -> None:
+        """Write down that there was data which no charter names; idempotent."""
+
     async def try_writing(self, incarnation: str, nonce: str, authority: int) -> None:
         """See whether the store takes a create, of my greeting, be it there already, and a replacement."""
 

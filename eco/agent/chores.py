@@ -1,6 +1,6 @@
 """Chores: slow or periodic work beside the steps. None of them is ever waited for by the loop.
 
-The provider's watch, the pulse of my etcd, the leader's `alive` beat, my greeting in the registry,
+The provider's watch, the pulse of my etcd, the leader's `alive` beat, my greeting and my sighting in the registry,
 the last rosters in my stamp, the size of etcd's log.
 """
 
@@ -219,6 +219,7 @@ class Records:
         try:
             async with asyncio.timeout(PROVIDER_DEADLINE):
                 await self._telling.tell(told, o.now)
+                await self._sight(o)
                 await self._try_store(o, outage)
                 await self._repair(o)
                 await self._greet(o)
@@ -234,6 +235,15 @@ class Records:
         if trouble != self._told:
             log.warning("Not written down: %s", trouble)
         self._told = trouble
+
+    async def _sight(self, o: Observation) -> None:
+        """Data that no charter names may never get one: it may not serve, or not to me. The store has to know of it all
+        the same, or an empty cluster follows the loss of the last disk."""
+        view = view_of(o)
+        if view.registry is None or view.registry.sighted or view.charter is not None or view.foreign:
+            return
+        if view.disk is not None and view.disk.data is not Data.ABSENT:
+            await self.world.registry.sight(view.disk.cluster_id)
 
     async def _try_store(self, o: Observation, outage: float) -> None:
         """Find out, in an outage of so many seconds, whether the store takes writes. In one that is full or read-only

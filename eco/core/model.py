@@ -216,6 +216,10 @@ class Beat(Struct, frozen=True):
     reached: dict[Id, int] = field(default_factory=dict)
 
 
+SIGHTING = "sighting.json"
+"""The record of data that was there while no charter named it."""
+
+
 class RegistryView(Struct, frozen=True):
     """All that the registry says. `registry_id` is "" while no owner object exists.
 
@@ -247,6 +251,8 @@ class RegistryView(Struct, frozen=True):
     """The newest generation whose `former` voters are not all known, as a roster cannot be read; 0 for none."""
     manifests: bool = False
     """Whether the manifest of a snapshot was listed with these records."""
+    sighted: bool = False
+    """Whether an agent has seen etcd's data while there was no charter (decision 56)."""
 
 
 class Standing(Enum):

@@ -11,7 +11,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from eco.core.model import Holding, Instance, Loss, Origin, Presence, Report, Verdict, Voter
+from eco.core.model import SIGHTING, Holding, Instance, Loss, Origin, Presence, Report, Verdict, Voter
 from eco.core.quorum import majority
 from eco.core.sight import Known, Unknown
 from eco.core.steps import Found, Hold, Start, Step
@@ -22,6 +22,7 @@ if TYPE_CHECKING:
     from eco.core.policy import Policy
 
 ANEW = "or begin an empty cluster: eco recover --accept-data-loss"
+SIGHTED = f"a node has held data of a cluster that is not registered here (see {SIGHTING} in the store)"
 CHARTERLESS = "a cluster has lived under this registry, which has lost its charter"
 
 
@@ -44,8 +45,8 @@ def birth(view: View, memory: Memory, policy: Policy) -> Step:
 
 def _given_up(view: View, memory: Memory) -> Loss | None:
     """What an empty cluster loses: all of a generation that may have served, or of one whose charter is gone."""
-    beaten = view.registry is not None and view.registry.alive.counter > 0
-    traces = beaten or memory.cautions.stored or view.asides or any(r.stored for r in view.reports.values())
+    recorded = view.registry is not None and (view.registry.alive.counter > 0 or view.registry.sighted)
+    traces = recorded or memory.cautions.stored or view.asides or any(r.stored for r in view.reports.values())
     if not (may_have_served(view) if view.charter else traces):
         return None
     earlier = f"generation {view.newest}" if view.charter else "the earlier cluster"
@@ -192,9 +193,12 @@ def _seen_by_peers(view: View) -> str:
 
 
 def _left_over(view: View) -> str:
-    """Data that was set aside tells of an earlier life, of which a wrong store or an empty mount point does not."""
-    if not view.store_is_empty or view.may_begin_empty:
+    """Data that was set aside tells of an earlier life, of which a wrong store or an empty mount point does not; so
+    does data that an agent has seen, and that was never registered."""
+    if view.registry is None or not view.store_is_empty or view.may_begin_empty:
         return ""
+    if view.registry.sighted and not view.asides:
+        return f"{SIGHTED}: mount the disks that hold it, or put a snapshot of it into the store; {ANEW}"
     found = (f"eco/old/{aside.place} of {aside.holder} holds data of an earlier cluster" for aside in view.asides)
     return next((f"{said}, and the store has none: mount it, or correct eco.snapshot; {ANEW}" for said in found), "")
 

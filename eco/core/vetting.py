@@ -120,8 +120,8 @@ def _found(step: Found, view: View, policy: Policy) -> str:
     )
     if lived and not accepted:
         return "I4: a cluster has lived under this registry"
-    if view.asides and view.charter is None and not accepted:
-        return "I4: data that was set aside tells of an earlier life"
+    if (view.asides or registry.sighted) and view.charter is None and not accepted:
+        return "I4: data that was set aside, or only seen, tells of an earlier life"
     voters = [v for voters in view.voter_sets for v in voters]
     if any(view.evidence(v) not in LOST for v in voters):
         return "I4: a founder of the earlier generation may live"

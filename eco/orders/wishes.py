@@ -9,7 +9,7 @@ from msgspec import Struct
 
 from eco.core import survivors
 from eco.core.quorum import majority
-from eco.core.seeding import listed
+from eco.core.seeding import SIGHTED, listed
 from eco.core.sight import Known, Unknown
 from eco.core.view import LOST, Evidence, View
 from eco.errors import Refused
@@ -185,6 +185,8 @@ def _unfounded(view: View) -> str:
         return f"this store has no charter, and {found}: {mend}; or, to go on from that data, {back}"
     if not holders and view.registry is not None and view.registry.alive.counter:
         return "a cluster has lived on this store, which has lost its charters: no order helps, see what is in the way"
+    if not holders and view.registry is not None and view.registry.sighted:
+        return f"{SIGHTED}, and nothing is left to recover from; --accept-data-loss begins an empty one in its place"
     if not holders:
         nothing = "neither this store nor a disk tells of a generation, so there is nothing to recover"
         return f"{nothing}; if the cluster has lived, {mend}"

@@ -38,10 +38,21 @@ from zlib import crc32
 from msgspec.structs import replace
 
 from eco.config.kinds import CLUSTER
-from eco.core.model import Beat, Charter, Order, Origin, RegistryView, Roster, Verdict, Voter
+from eco.core.model import SIGHTING, Beat, Charter, Order, Origin, RegistryView, Roster, Verdict, Voter
 from eco.errors import Bug, ConfigError, Corrupt, Problem, Refused, Unavailable
 from eco.formats import dump, parse
-from eco.registry.records import Confirmation, Deed, Greeting, Owner, Record, Secret, charter_key, flaw_of, key
+from eco.registry.records import (
+    Confirmation,
+    Deed,
+    Greeting,
+    Owner,
+    Record,
+    Secret,
+    Sighting,
+    charter_key,
+    flaw_of,
+    key,
+)
 from eco.tls.authority import Authority
 from eco.together import together
 
@@ -191,6 +202,7 @@ class Registry:
             past=past,
             former=former,
             illegible=illegible,
+            sighted=SIGHTING in keys,
             manifests=any(map(_MANIFEST.fullmatch, keys)),
             orders=await self._orders(keys, decided),
             authority=max(
@@ -344,6 +356,11 @@ class Registry:
         held = await self._settle(Greeting(incarnation, nonce, self._name, self._wall(), authority))
         if held.nonce != nonce:
             raise Refused(f"the incarnation {incarnation} was used by {held.by} before: is the disk a copy of another?")
+
+    async def sight(self, cluster_id: Id) -> None:
+        """Write down that there was data which no charter names; idempotent. Raises `Unavailable`, `Refused`."""
+        sighting = Sighting(cluster_id, self._name, self._wall())
+        await self._ask(self._store.create(self._at(key(sighting)), dump(sighting)))
 
     async def try_writing(self, incarnation: str, nonce: str, authority: int) -> None:
         """See whether the store takes a create, as of a charter, and a replacement, as of the beat: my greeting, be it

@@ -7,6 +7,7 @@
     rosters/<generation:08>/<seq:08>.confirmed.json   Confirmation
     orders/<number:08>/<seq:04>.json          eco.core.model.Order
     greetings/<incarnation>.json              Greeting
+    sighting.json                             Sighting
     tls/<number:08>.json                      eco.tls.authority.Authority
     secrets/<name>.json                       Secret
     alive.json                                Beat
@@ -24,7 +25,7 @@ from typing import TypeAlias, assert_never
 
 from msgspec import Struct
 
-from eco.core.model import Beat, Charter, Order, Roster, Verdict
+from eco.core.model import SIGHTING, Beat, Charter, Order, Roster, Verdict
 from eco.tls.authority import Authority
 from eco.tls.locking import is_locked
 
@@ -69,6 +70,15 @@ class Greeting(Struct, frozen=True):
     authority: int = 0
 
 
+class Sighting(Struct, frozen=True):
+    """An agent had etcd's data in its directory while the registry had no charter; `cluster_id` is "" where that could
+    not be read. What counts is that the record is there: what it says is for people."""
+
+    cluster_id: str
+    by: str
+    at: str
+
+
 class Secret(Struct, frozen=True):
     """What all nodes of the cluster know, and nobody else. `bared`: it lay open in the store before it was locked."""
 
@@ -89,7 +99,9 @@ class Secret(Struct, frozen=True):
         return is_locked(self.value)
 
 
-Record: TypeAlias = Owner | Deed | Charter | Roster | Confirmation | Greeting | Order | Authority | Secret | Beat
+Record: TypeAlias = (
+    Owner | Deed | Charter | Roster | Confirmation | Greeting | Sighting | Order | Authority | Secret | Beat
+)
 
 
 def key(record: Record) -> str:  # noqa: C901 - one case a record
@@ -107,6 +119,8 @@ def key(record: Record) -> str:  # noqa: C901 - one case a record
             return f"rosters/{generation:08}/{seq:08}.confirmed.json"
         case Greeting(incarnation=incarnation):
             return f"greetings/{incarnation}.json"
+        case Sighting():
+            return SIGHTING
         case Order(number=number, seq=seq):
             return f"orders/{number:08}/{seq:04}.json"
         case Authority(number=number):

@@ -261,6 +261,15 @@ def test_a_wrong_step_is_refused_by_its_rule(rule: str, world: World, step: Step
     assert vetted(step, observation(world)).startswith(rule)
 
 
+def test_a_birth_after_data_that_an_agent_has_seen_is_refused_without_an_order() -> None:
+    o = observation(unborn)
+    assert isinstance(o.registry, Known)
+    seen = replace(o, registry=Known(replace(o.registry.value, sighted=True)))
+
+    assert vetted(found, seen).startswith("I4: data that was set aside, or only seen")
+    assert obstacle_to_birth(View(seen), PATIENT, POLICY).startswith("a node has held data of a cluster")
+
+
 def test_a_birth_that_is_left_to_a_person_is_refused_without_an_order() -> None:
     manual = replace(POLICY, born_unasked=False)
 

@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
+import json
 from typing import TYPE_CHECKING
 
 import pytest
 
 from tests.e2e.patience import CROWDED, eventually, throughout
 from tests.e2e.plain import PlainEtcd, founders
+from tests.e2e.recovery import destroy, revive
 from tests.e2e.test_made_certificates import SecureFleet
 
 if TYPE_CHECKING:
@@ -122,6 +124,27 @@ def test_an_adopted_cluster_heals_like_one_of_ours(new_fleet: Callable[..., Flee
     fleet.healthy(within=60)
     fleet.ledger.settle()
     assert fleet.ids()[victim.name] != ids[victim.name]
+
+
+def test_no_empty_cluster_follows_a_plain_one_that_never_had_a_quorum_under_eco(
+    new_fleet: Callable[..., Fleet],
+) -> None:
+    fleet = new_fleet()
+    nodes, plain = list(fleet.nodes.values()), plain_in_place_of(fleet, "a", "b", "c")
+    cluster = plain[0].etcd.standing().cluster_id
+    for etcd in plain:
+        etcd.end()
+    fleet["a"].revive()
+    (sighting,) = eventually(lambda: list(fleet.store.rglob("sighting.json")), 15, "its data is written down")
+
+    destroy(nodes)
+    revive(nodes)
+
+    for node in nodes:
+        node.explains("has held data of a cluster that is not registered.*--accept-data-loss", 30)
+    assert json.loads(sighting.read_bytes())["cluster_id"] == cluster
+    assert not fleet.charters()
+    assert not any(node.etcd_pid() for node in nodes)
 
 
 def test_newcomers_beside_a_plain_etcd_found_nothing(new_fleet: Callable[..., Fleet]) -> None:

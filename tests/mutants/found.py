@@ -1887,7 +1887,7 @@ FOUND = (
     mutant(
         "found: a birth beside old data passes the vetting",
         "eco/core/vetting.py",
-        "if view.asides and view.charter is None and not accepted:",
+        "if (view.asides or registry.sighted) and view.charter is None and not accepted:",
         "if False:",
         "tests/core/test_vetting.py::test_a_birth_beside_old_data_of_which_the_store_knows_nothing_is_refused",
     ),
@@ -2296,5 +2296,19 @@ FOUND = (
         "return replace(report, generation=charter.number)",
         "return report",
         "tests/core/test_shut_out.py::test_a_member_that_neither_the_charter_nor_its_own_stamp_knows_of_is_awaited_without_the_store",
+    ),
+    mutant(
+        "found: data that no charter names is not written down",
+        "eco/agent/chores.py",
+        "await self.world.registry.sight(view.disk.cluster_id)",
+        "pass",
+        "tests/sim/test_unregistered_clusters.py::test_no_empty_cluster_follows_data_that_an_agent_has_seen",
+    ),
+    mutant(
+        "found: an empty cluster after data that was seen reports no loss",
+        "eco/core/seeding.py",
+        "(view.registry.alive.counter > 0 or view.registry.sighted)",
+        "view.registry.alive.counter > 0",
+        "tests/sim/test_unregistered_clusters.py::test_no_empty_cluster_follows_data_that_an_agent_has_seen",
     ),
 )

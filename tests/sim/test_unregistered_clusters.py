@@ -1,0 +1,57 @@
+"""A cluster that no agent could register has lived all the same: no empty one follows it unasked (decision 56)."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+import pytest
+
+from eco.core.model import Order
+from eco.sim.stage import Stage, healthy
+from tests.sim.stories import LONG, WELL, told, wipe
+from tests.sim.test_traces_of_births import forget_eco
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+
+def without_a_quorum(stage: Stage) -> None:
+    forget_eco(stage)
+    stage.network.parts = {name: part for part, name in enumerate(stage.machines)}
+
+
+def without_a_provider(stage: Stage) -> None:
+    forget_eco(stage)
+    stage.provider.down = True
+
+
+def with_a_store_that_was_emptied(stage: Stage) -> None:
+    stamps = {machine: machine.volume.stamp for machine in stage.machines.values()}
+    without_a_quorum(stage)
+    for machine, stamp in stamps.items():
+        machine.volume.stamp = stamp
+
+
+@pytest.mark.parametrize("hindered", [without_a_quorum, without_a_provider, with_a_store_that_was_emptied])
+def test_no_empty_cluster_follows_data_that_an_agent_has_seen(hindered: Callable[[Stage], None]) -> None:
+    async def story(stage: Stage) -> None:
+        hindered(stage)
+        for machine in stage.machines.values():
+            machine.supervise()
+        await stage.for_seconds(60)
+        assert not stage.judge.charters
+
+        for machine in stage.machines.values():
+            wipe(machine)
+        stage.network.parts, stage.provider.down = {}, False
+        await stage.for_seconds(LONG)
+
+        assert not stage.judge.charters
+        agent = stage.machines["a"].agent
+        assert agent is not None
+        stage.judge.obeying = True
+        await agent.world.registry.order(Order(1, 0, stage.draw(), "a person", "", (), accept_data_loss=True))
+        await stage.until(healthy("abc"), WELL, "begun anew, as ordered")
+        assert stage.judge.charters[1].loss is not None
+
+    told("abc", story, loses=True)
