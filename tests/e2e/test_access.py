@@ -35,6 +35,13 @@ ACL = {
 SIGNED = {"jwt-auth-token-config": {"generate": True, "sign-method": "ES256", "ttl": "1h"}}
 
 
+def guard_by_hand(node: Node, *before: list[str]) -> None:
+    """Turn authentication on with etcdctl, after these other commands."""
+    etcdctl = [str(etcd_binary().with_name("etcdctl")), "--endpoints", node.url(2379)]
+    for words in (["user", "add", f"root:{PASSWORDS['root']}"], *before, ["auth", "enable"]):
+        subprocess.run([*etcdctl, *words], check=True, capture_output=True)
+
+
 class Clear(Fleet):
     """Without TLS: etcd's JSON gateway, by which the tests come, takes nobody whose certificate has a name."""
 
@@ -163,10 +170,8 @@ def test_no_recovery_is_ordered_while_a_quorum_serves_that_has_shut_the_agents_o
 ) -> None:
     fleet = new_fleet(kind=Clear, extra={**QUICK, "etcd": {**QUICK["etcd"], **CHEAP}}).born()
     a, b, c = nodes = list(fleet.nodes.values())
-    etcdctl = [str(etcd_binary().with_name("etcdctl")), "--endpoints", a.url(2379)]
     eventually(lambda: "eco-agent" in a.etcd.call("auth/user/list", {}).get("users", ()), 30, "the agents have a user")
-    for words in (["user", "add", f"root:{PASSWORDS['root']}"], ["user", "delete", "eco-agent"], ["auth", "enable"]):
-        subprocess.run([*etcdctl, *words], check=True, capture_output=True)
+    guard_by_hand(a, ["user", "delete", "eco-agent"])
     eventually(lambda: all(node.situation != "SERVING" for node in nodes), 30, "the agents are shut out")
     etcds = [node.etcd_pid() for node in nodes]
 
@@ -191,7 +196,6 @@ def test_authentication_that_was_turned_on_by_hand_outlives_all_disks_or_is_miss
 ) -> None:
     fleet = new_fleet("a", kind=Clear, extra={**QUICK, "etcd": {**QUICK["etcd"], **CHEAP}}).born()
     node = fleet["a"]
-    etcdctl = [str(etcd_binary().with_name("etcdctl")), "--endpoints", node.url(2379)]
 
     def newest() -> str:
         return str(node.status().get("backup", {}).get("key", ""))
@@ -199,8 +203,7 @@ def test_authentication_that_was_turned_on_by_hand_outlives_all_disks_or_is_miss
     def turn_it_on() -> None:
         eventually(lambda: "eco-agent" in node.etcd.call("auth/user/list", {}).get("users", ()), 30, "eco has a user")
         before = eventually(newest, 30, "there is a snapshot")
-        for words in (["user", "add", f"root:{PASSWORDS['root']}"], ["auth", "enable"]):
-            subprocess.run([*etcdctl, *words], check=True, capture_output=True)
+        guard_by_hand(node)
         eventually(lambda: newest() != before, 45, "a snapshot follows", explain=node.tail)
 
     def serves(generation: int) -> None:
@@ -235,9 +238,7 @@ def test_no_empty_cluster_follows_a_plain_one_that_has_never_let_the_agents_in(n
     fleet = new_fleet(kind=Clear, extra=QUICK)
     nodes, plain = list(fleet.nodes.values()), plain_in_place_of(fleet, "a", "b", "c")
     cluster = plain[0].etcd.standing().cluster_id
-    etcdctl = [str(etcd_binary().with_name("etcdctl")), "--endpoints", nodes[0].url(2379)]
-    for words in (["user", "add", f"root:{PASSWORDS['root']}"], ["auth", "enable"]):
-        subprocess.run([*etcdctl, *words], check=True, capture_output=True)
+    guard_by_hand(nodes[0])
     for etcd in plain:
         etcd.end()
     fleet.start()
