@@ -219,7 +219,7 @@ class Records:
         try:
             async with asyncio.timeout(PROVIDER_DEADLINE):
                 await self._telling.tell(told, o.now)
-                await self._sight(o)
+                await self.sight(o)
                 await self._try_store(o, outage)
                 await self._repair(o)
                 await self._greet(o)
@@ -236,7 +236,7 @@ class Records:
             log.warning("Not written down: %s", trouble)
         self._told = trouble
 
-    async def _sight(self, o: Observation) -> None:
+    async def sight(self, o: Observation) -> None:
         """Data that no charter names may never get one: it may not serve, or not to me. The store has to know of it all
         the same, or an empty cluster follows the loss of the last disk."""
         view = view_of(o)

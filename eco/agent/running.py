@@ -33,7 +33,8 @@ from eco.config.loading import access
 from eco.core.decision import Situation
 from eco.core.instants import instant
 from eco.core.membership import successor
-from eco.core.model import MEMBER, Data, Intent, News, Standing
+from eco.core.model import MEMBER, Data, Intent, News, Observation, Standing
+from eco.core.sight import Known
 from eco.core.steps import MoveLeader, Stop
 from eco.core.view import View, view_of
 from eco.errors import ConfigError, Corrupt, Refused, Unavailable
@@ -50,7 +51,7 @@ if TYPE_CHECKING:
 
     from eco.config import Config
     from eco.core.decision import Decision
-    from eco.core.model import Instance, Observation
+    from eco.core.model import Instance
     from eco.status.http import Server
     from eco.status.page import Page
 
@@ -61,6 +62,8 @@ PARTING = 10.0
 """Seconds between two words to a provider that holds the end of this instance back."""
 UNHURRIED = 600.0
 """Seconds that a final snapshot may take where only the provider waits."""
+DELAYED = 2.0
+"""Seconds between two looks at disk and store, of an agent that waits for its address or its certificate."""
 JOINING = frozenset({Situation.ABSENT, Situation.DAMAGED, Situation.SUPERSEDED})
 
 
@@ -163,8 +166,8 @@ class Agent:
         if told:
             self._told_to_stop()
         self._loop.looker.remembered(address.recall(self._group_file))
-        instance = self._loop.listed = await self._myself()
-        if instance is None or not await self._have_certificate(instance):
+        instance = await self._begin()
+        if instance is None:
             await self._world.child.stop(GRACE)  # one that ran already: nobody would look after it
             return OK
         await signing.begin(self._jwt, self._shared, lived=(self._data.path / MEMBER).exists())
@@ -255,6 +258,28 @@ class Agent:
         self._data.close()
 
     # ------------------------------------------------------------ beginning
+
+    async def _begin(self) -> Instance | None:
+        """Myself, with an address and a certificate; None when told to stop first."""
+        meanwhile = asyncio.create_task(self._sight())
+        try:
+            instance = self._loop.listed = await self._myself()
+            return instance if instance is not None and await self._have_certificate(instance) else None
+        finally:
+            meanwhile.cancel()
+
+    async def _sight(self) -> None:
+        """The loop may never begin, and the store has to know of my data all the same (decision 56). A directory
+        without any is not looked at: that would stamp it."""
+        world, looker = self._world, self._loop.looker
+        while True:
+            await asyncio.sleep(DELAYED)
+            with contextlib.suppress(Unavailable, Refused, Corrupt, OSError):
+                if (self._data.path / MEMBER).exists():
+                    registry = Known(await world.registry.look())
+                    disk, process = looker.look_at_disk(), world.child.look()
+                    o = Observation(world.now(), world.me, world.cluster, looker.group, disk, process, registry)
+                    await self._loop.records.sight(o)
 
     async def _myself(self) -> Instance | None:
         """My own address: the provider's word, or what it said last time; None when told to stop first."""

@@ -147,6 +147,34 @@ def test_no_empty_cluster_follows_a_plain_one_that_never_had_a_quorum_under_eco(
     assert not any(node.etcd_pid() for node in nodes)
 
 
+@pytest.mark.parametrize("lacks", ["address", "certificate"])
+def test_nor_one_whose_agent_has_never_had_what_it_begins_with(new_fleet: Callable[..., Fleet], lacks: str) -> None:
+    fleet = new_fleet("a")
+    node, (plain,) = fleet["a"], plain_in_place_of(fleet, "a")
+    plain.end()
+    authority = fleet.store / "test" / "tls" / "00000001.json"
+    if lacks == "address":
+        fleet.group.lose("a")
+    else:
+        node.extra = {"etcd": {"peer-transport-security": {"auto-tls": True}}}
+        fleet.configure(node)
+        authority.parent.mkdir(parents=True, exist_ok=True)
+        authority.write_text("garbled")
+    node.revive()
+    eventually(lambda: list(fleet.store.rglob("sighting.json")), 15, "its data is written down", explain=node.tail)
+    assert not node.status()
+
+    destroy([node])
+    fleet.group.publish()
+    node.extra = {}
+    fleet.configure(node)
+    authority.unlink(missing_ok=True)
+    node.revive()
+
+    node.explains("has held data of a cluster that is not registered", 30)
+    assert not fleet.charters()
+
+
 def test_newcomers_beside_a_plain_etcd_found_nothing(new_fleet: Callable[..., Fleet]) -> None:
     fleet = new_fleet()
     (plain,) = plain_in_place_of(fleet, "a")
