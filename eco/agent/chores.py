@@ -242,7 +242,7 @@ class Records:
         view = view_of(o)
         if view.registry is None or view.registry.sighted or view.charter is not None or view.foreign:
             return
-        if view.disk is not None and view.disk.data is not Data.ABSENT:
+        if view.disk is not None and (view.disk.data is not Data.ABSENT or view.disk.aside):
             await self.world.registry.sight(view.disk.cluster_id)
 
     async def _try_store(self, o: Observation, outage: float) -> None:

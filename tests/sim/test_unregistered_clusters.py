@@ -9,6 +9,7 @@ import pytest
 from eco.core.model import Order
 from eco.sim.stage import Stage, healthy
 from tests.sim.stories import LONG, WELL, told, wipe
+from tests.sim.test_data_that_is_put_right import rescued
 from tests.sim.test_traces_of_births import forget_eco
 
 if TYPE_CHECKING:
@@ -32,7 +33,17 @@ def with_a_store_that_was_emptied(stage: Stage) -> None:
         machine.volume.stamp = stamp
 
 
-@pytest.mark.parametrize("hindered", [without_a_quorum, without_a_provider, with_a_store_that_was_emptied])
+def with_data_that_was_set_aside(stage: Stage) -> None:
+    old = rescued(stage.machines["b"])
+    forget_eco(stage)
+    for machine in stage.machines.values():
+        wipe(machine)
+    stage.machines["b"].volume.asides[old.data.place] = old
+
+
+@pytest.mark.parametrize(
+    "hindered", [without_a_quorum, without_a_provider, with_a_store_that_was_emptied, with_data_that_was_set_aside]
+)
 def test_no_empty_cluster_follows_data_that_an_agent_has_seen(hindered: Callable[[Stage], None]) -> None:
     async def story(stage: Stage) -> None:
         hindered(stage)
