@@ -281,7 +281,8 @@ def _loss(view: View, source: DataSet | Snapshot | None) -> str:
     if isinstance(source, Snapshot):
         more = _known_end(view, source) + _opened(view, source)
         return f"every write after its revision {source.revision} would be lost{more}"
-    if source is None and (view.charter is not None or view.asides) and view.may_begin_empty:
+    lived = view.charter is not None or view.asides or (view.registry is not None and view.registry.sighted)
+    if source is None and lived and view.may_begin_empty:
         return "everything that the cluster held would be lost: it would begin empty"
     if source is None or view.charter is None:
         return ""

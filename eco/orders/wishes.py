@@ -186,7 +186,7 @@ def _unfounded(view: View) -> str:
     if not holders and view.registry is not None and view.registry.alive.counter:
         return "a cluster has lived on this store, which has lost its charters: no order helps, see what is in the way"
     if not holders and view.registry is not None and view.registry.sighted:
-        return f"{SIGHTED}, and nothing is left to recover from; --accept-data-loss begins an empty one in its place"
+        return f"{SIGHTED}, and none that reports has any: see what is in the way"
     if not holders:
         nothing = "neither this store nor a disk tells of a generation, so there is nothing to recover"
         return f"{nothing}; if the cluster has lived, {mend}"

@@ -520,3 +520,20 @@ def test_a_store_without_charters_is_not_said_to_know_nothing_where_it_has_a_sig
     o = replace(look(gone=NAMES), registry=Known(RegistryView("r", "k", alive=Beat(beats))))
 
     assert says in considered(o)[1]
+
+
+def test_an_empty_cluster_after_data_that_was_only_seen_is_shown_as_a_loss() -> None:
+    empty = {n: report(n, holding=Holding.EMPTY, generation=0, last_index=0) for n in NAMES}
+    o = replace(look(), peers=empty, registry=Known(RegistryView("", "", sighted=True)))
+
+    seen, _ = considered(o, accept=True)
+
+    assert seen.loss == "everything that the cluster held would be lost: it would begin empty"
+
+
+def test_data_that_was_seen_is_not_called_lost_while_its_nodes_are_silent() -> None:
+    seen, refusal = considered(replace(look(), registry=Known(RegistryView("", "", sighted=True))))
+
+    assert refusal.startswith("a node has held data")
+    assert "nothing is left" not in refusal
+    assert "--accept-data-loss" not in refusal + seen.obstacle
