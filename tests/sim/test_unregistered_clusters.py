@@ -10,6 +10,7 @@ from eco.core.model import Order
 from eco.sim.stage import Stage, healthy
 from tests.sim.stories import LONG, WELL, told, wipe
 from tests.sim.test_data_that_is_put_right import rescued
+from tests.sim.test_restored_stores import restore
 from tests.sim.test_traces_of_births import forget_eco
 
 if TYPE_CHECKING:
@@ -66,3 +67,32 @@ def test_no_empty_cluster_follows_data_that_an_agent_has_seen(hindered: Callable
         assert stage.judge.charters[1].loss is not None
 
     told("abc", story, loses=True)
+
+
+def test_the_way_out_of_lost_charters_leads_out_for_a_cluster_that_was_adopted() -> None:
+    async def story(stage: Stage) -> None:
+        forget_eco(stage)
+        for machine in stage.machines.values():
+            machine.supervise()
+        await stage.for_seconds(60)
+        for machine in stage.machines.values():
+            wipe(machine)
+        take_out(stage, "charters/", "snapshots/")
+        await stage.for_seconds(60)
+        agent = stage.machines["a"].agent
+        assert agent is not None
+        assert agent.decision is not None
+        assert "rosters/ out of the store, and say eco recover --accept-data-loss" in agent.decision.because
+
+        take_out(stage, "alive.json", "rosters/")
+        stage.judge.rosters.clear()
+        stage.judge.obeying = True
+        await agent.world.registry.order(Order(1, 0, stage.draw(), "a person", "", (), accept_data_loss=True))
+
+        await stage.until(healthy("abc"), WELL, "begun anew")
+
+    told("abc", story, loses=True)
+
+
+def take_out(stage: Stage, *parts: str) -> None:
+    restore(stage, {key: data for key, data in stage.store.objects.items() if not any(p in key for p in parts)})
