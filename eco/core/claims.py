@@ -105,20 +105,30 @@ def _open(view: View, memory: Memory, policy: Policy, voters: tuple[Voter, ...])
     if silent and not (policy.recovery_waits or view.records_lag) and len(still) < majority(len(voters)):
         if waited >= policy.recovery_patience:
             return ""
-        return f"awaiting {listed([v.name for v in still])} for {policy.recovery_patience - waited:.0f} s more"
+        return f"awaiting {listed([*map(view.called, still)])} for {policy.recovery_patience - waited:.0f} s more"
     here = {view.o.me, *view.reports}
-    bare = [v.name for v in still if v.name in here and view.evidence(v) is Evidence.UNKNOWN]  # without its disk
+    unknown = (v for v in still if view.evidence(v) is Evidence.UNKNOWN and not view.supplanted(v))
+    bare = [v.name for v in unknown if v.name in here]  # without its disk
     overdue = silent and waited >= policy.unhealthy_member_ttl
     spared = overdue and complete(view, memory)
     lost = bare or [v.name for v in still if v.name not in here and (view.orders or overdue) and not spared]
     ask = "; or go on without: eco recover --yes" if spared else ""
     way_out = f"; {or_lost(lost[0], among=len(still))}" if lost else ask
-    return f"awaiting {listed([_awaited(view, v) for v in still])}{way_out}"
+    return f"awaiting {listed([_supplanted(view, v) or _awaited(view, v) for v in still])}{way_out}"
 
 
 def or_lost(name: str, *, among: int) -> str:
     """The way out of a wait for so many nodes, with one of them as the example."""
     return f"or say {'who' if among > 1 else 'that it'} is lost: eco recover --lost {name}"
+
+
+def _supplanted(view: View, voter: Voter) -> str:
+    """The voter on record beside the member that is in its place, until an order has given it up; else ""."""
+    name = voter.name
+    if not view.supplanted(voter) or name in view.named_lost:
+        return ""
+    way_out = f"if the former one is gone for good: eco recover --lost {name}, which keeps what {name} holds now"
+    return f"{view.called(voter)} ({name} holds the data of another member, which no record names; {way_out})"
 
 
 def _awaited(view: View, voter: Voter) -> str:
@@ -144,7 +154,9 @@ def _awaited(view: View, voter: Voter) -> str:
             empty = "its stamp is there without its data"
         return f"{voter.name} ({empty if report.incarnation else unread})"
     if report is not None:
-        loose = f"{report.situation}, its data is not frozen for number {view.next_number}"
+        frozen = view.binds(report.frozen, report.generation)
+        lacks = "known to be this voter's" if frozen else f"frozen for number {view.next_number}"
+        loose = f"{report.situation}, its data is not {lacks}"
         return f"{voter.name} ({UNLISTED if view.presence(voter.name) is None else loose})"
     if view.group is not None and voter.name in view.group.kept:
         return f"{voter.name} (it has ended without its {listed([*view.group.kept[voter.name]])})"
@@ -161,7 +173,8 @@ def other_data(view: View, voter: Voter) -> str:
         holding, incarnation, nameless = report.holding, report.incarnation, report.generation and not report.member_id
     else:
         return ""
-    strange = "" != voter.incarnation != incarnation and view.evidence(voter) is Evidence.UNKNOWN
+    unknown = view.evidence(voter) is Evidence.UNKNOWN and not view.supplanted(voter)
+    strange = "" != voter.incarnation != incarnation and unknown
     if not (strange and holding.is_something):
         return ""
     return NAMELESS if nameless and holding is Holding.DAMAGED else OTHER_DATA

@@ -118,7 +118,7 @@ def to_watch(view: View, seconds: float) -> str:
 def unwatched_word(view: View, memory: Memory, policy: Policy) -> str:
     """A person says that voters are lost, and the registry was not watched for long enough to contradict it."""
     still = view.o.now - memory.alive[1] if memory.alive is not None else 0.0
-    given_up = sorted({v.name for voters in view.voter_sets for v in voters if view.given_up(v)})
+    given_up = sorted({view.called(v) for voters in view.voter_sets for v in voters if view.given_up(v)})
     if not given_up or still >= policy.alive_watch:
         return ""
     wait = f"watching the registry for {to_watch(view, policy.alive_watch - still)}, whether somebody still beats"

@@ -458,7 +458,7 @@ def _missed(view: View, memory: Memory, policy: Policy) -> str:
     newest = {v.name: v for voters in view.known_sets for v in voters if v.member_id != view.my_id}
     voters = [v for v in newest.values() if v.name != view.o.me and not view.alive(v)]
     added = (m for m in view.voters if view.recorded and m.id not in view.recorded and view.status_of(m.id) is None)
-    awaited = [*(v.name for v in voters), *(f"{view.name_of(m)} (a voter on no record)" for m in added)]
+    awaited = [*map(view.called, voters), *(f"{view.name_of(m)} (a voter on no record)" for m in added)]
     reason = unusable(view, policy)
     since = memory.leaderless_since
     lasts = since is not None and view.o.now - since >= policy.unhealthy_member_ttl

@@ -822,6 +822,24 @@ class View:
         evidence, operated = self.evidence(voter), self.group is not None and self.group.operated
         return evidence is Evidence.GIVEN_UP or (evidence is Evidence.GONE and operated)
 
+    def supplanted(self, voter: Voter) -> bool:
+        """Whether nothing is known of this voter, and its node holds its own data of the newest cluster, as a member
+        that no record names: a person has replaced it while no agent could write a roster."""
+        report = self.reports.get(voter.name)
+        if self.charter is None or self.evidence(voter) not in {Evidence.UNKNOWN, Evidence.GIVEN_UP}:
+            return False
+        if voter.name == self.o.me:
+            ours = self.holding.is_something and self.my_charter == self.charter
+            return ours and self.my_id not in {"", voter.member_id, *self.recorded}
+        if report is None or report.guest or not report.holding.is_something:
+            return False
+        ours = report.cluster_id == self.charter.cluster_id
+        return ours and report.member_id not in {"", voter.member_id, *self.recorded}
+
+    def called(self, voter: Voter) -> str:
+        """What to call a voter that is missed or given up: not by its node's name alone, where that is a survivor's."""
+        return former_member(voter.name) if self.supplanted(voter) else voter.name
+
     def belied(self, voter: Voter) -> bool:
         """A person has given this voter up, and something answers on its etcd ports."""
         return self.given_up(voter) and self.o.probes.get(voter.name) == Known(True)
@@ -1388,6 +1406,11 @@ class View:
 def view_of(o: Observation) -> View:
     """The view of a look: all who ask of the same one share what was worked out."""
     return View(o)
+
+
+def former_member(name: str) -> str:
+    """The words for the voter on record, on a node that holds another member's data."""
+    return f"the former member of {name}"
 
 
 def authority(instance: Instance) -> str:

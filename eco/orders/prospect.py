@@ -18,7 +18,7 @@ from eco.core.decision import Cautions, Memory, Situation
 from eco.core.model import ArchiveView, DataSet, Holding, Report, Snapshot
 from eco.core.seeding import listed
 from eco.core.sight import Known, Sight, Unknown
-from eco.core.view import LOST, Evidence, View
+from eco.core.view import LOST, Evidence, View, former_member
 
 if TYPE_CHECKING:
     from eco.core.model import Observation, Order, Voter
@@ -66,6 +66,7 @@ class Prospect(Struct, frozen=True):
     `number` is the one that would be claimed, 0 while the registry is not known. `breach` says why quorum
     cannot come back, `obstacle` what still keeps the agents from founding; `source` what they would begin
     from, `loss` what might be lost by it. `remedies` are the flags that would overcome the obstacle.
+    `replaced` are the nodes that hold the data of another member than the voter that the records name for them.
     """
 
     cluster: str
@@ -81,6 +82,7 @@ class Prospect(Struct, frozen=True):
     loss: str
     remedies: tuple[str, ...]
     orders: tuple[Order, ...]
+    replaced: tuple[str, ...]
 
 
 def prospect(o: Observation, policy: Policy, order: Order | None = None) -> Prospect:
@@ -108,6 +110,7 @@ def prospect(o: Observation, policy: Policy, order: Order | None = None) -> Pros
         loss=_loss(ordered, source),
         remedies=_remedies(ordered, source) if obstacle or not breach else (),
         orders=ordered.orders,
+        replaced=_replaced(ordered),
     )
 
 
@@ -180,9 +183,13 @@ def blindness(o: Observation) -> str:
 
 
 def frozen_view(o: Observation) -> View:
-    """The look as it would be with every survivor frozen for the next number."""
-    number = View(o).next_number
-    return View(replace(o, peers={name: _as_if_frozen(sight, number) for name, sight in o.peers.items()}))
+    """The look as it would be with every survivor frozen for the next number, and its etcd stopped by its agent."""
+    view = View(o)
+    peers = {name: _as_if_frozen(sight, view.next_number) for name, sight in o.peers.items()}
+    stopped = (
+        name for name, r in view.reports.items() if r.holding is Holding.RUNNING and r.situation and not r.paused
+    )
+    return View(replace(o, peers=peers, probes={**o.probes, **dict.fromkeys(stopped, Known(False))}))
 
 
 def _as_if_frozen(sight: Sight[Report], number: int) -> Sight[Report]:
@@ -244,11 +251,17 @@ def _voter(view: View, voter: Voter) -> VoterLine:
     why = ""
     if isinstance(sight, Unknown):
         why = sight.because
+    elif view.supplanted(voter):
+        why = f"{voter.name} holds the data of another member"
     elif isinstance(sight, Known) and evidence not in {Evidence.HOLDING, Evidence.ALIVE}:
         why = sight.value.because
     elif sight is None and evidence is not Evidence.GONE:
         why = "the provider does not list it, and does not say that it is gone either"
     return VoterLine(voter.name, voter.incarnation, evidence.value, evidence in LOST, why)
+
+
+def _replaced(view: View) -> tuple[str, ...]:
+    return tuple(sorted({v.name for voters in view.voter_sets for v in voters if view.supplanted(v)}))
 
 
 def _source(view: View, source: DataSet | Snapshot | None) -> str:
@@ -289,7 +302,7 @@ def _loss(view: View, source: DataSet | Snapshot | None) -> str:
     if survivors.complete(view, _remembered(view)):
         acknowledged = f"nothing that generation {view.charter.number} has acknowledged"
         return f"{acknowledged} would be lost: the logs that are left include every quorum's"
-    lost = sorted({v.name for voters in view.voter_sets for v in voters if not survivors.readable(view, v)})
+    lost = sorted({view.called(v) for voters in view.voter_sets for v in voters if not survivors.readable(view, v)})
     if source.damage:
         others = [name for name in lost if name != source.holder]
         theirs = f"writes that only {listed(others)} held may be lost; " if others else ""
@@ -328,6 +341,13 @@ def _remedies(view: View, source: DataSet | Snapshot | None) -> tuple[str, ...]:
         silent = [name for name in awaited if isinstance(view.o.peers.get(name), Unknown)]
         return tuple(f"--birth-without {name}: if you know that it holds no data of this cluster" for name in silent)
     unknown = {v.name for voters in view.voter_sets for v in voters if view.evidence(v) is Evidence.UNKNOWN}
-    told = [f"--lost {name}: if you know that its disk will never come back" for name in sorted(unknown)]
+    told = [f"--lost {name}: if you know that {_claimed(view, name)}" for name in sorted(unknown)]
     empty = "--accept-data-loss: to begin an empty cluster in its place"
     return tuple(told) if told or source is not None or survivors.archive_of(view) is None else (empty,)
+
+
+def _claimed(view: View, name: str) -> str:
+    """What `--lost` says of this node."""
+    if name in _replaced(view):
+        return f"{former_member(name)} will never come back; what {name} holds now is kept"
+    return "its disk will never come back"

@@ -537,3 +537,73 @@ def test_data_that_was_seen_is_not_called_lost_while_its_nodes_are_silent() -> N
     assert refusal.startswith("a node has held data")
     assert "nothing is left" not in refusal
     assert "--accept-data-loss" not in refusal + seen.obstacle
+
+
+# ------------------------------------------------------------------ a survivor that no record names
+
+KEPT = "c holds the data of another member than the records name: it is kept, and counts as any survivor's does."
+
+
+def replaced(**said: Any) -> Observation:
+    """a and b are gone. The charter was read off the disk of a, when c was member 3."""
+    o = look(gone=("a", "b"), c=report("c", **{"member_id": "9", "cluster_id": "c1", **said}))
+    assert isinstance(o.registry, Known)
+    charter = replace(CHARTER, origin=Origin.ADOPTED, founders=tuple(replace(v, incarnation="") for v in VOTERS))
+    probes = {**o.probes, "c": Known(said.get("holding") is Holding.RUNNING)}
+    return replace(o, registry=Known(replace(o.registry.value, charters=(charter,))), probes=probes)
+
+
+@pytest.mark.parametrize("holding", [Holding.HOLDING, Holding.RUNNING])
+def test_the_advice_says_which_member_is_meant_and_that_the_data_is_kept(holding: Holding) -> None:
+    seen, _ = considered(replaced(holding=holding))
+
+    said = list(picture.conclusions(seen))
+
+    assert KEPT in said
+    assert "What follows leaves out the former member of c, of whose data nothing is known." in said
+    assert seen.source.startswith("the log of c")
+    assert "not frozen" not in seen.obstacle
+    assert seen.remedies == (
+        "--lost c: if you know that the former member of c will never come back; what c holds now is kept",
+    )
+
+
+def test_the_order_gives_up_the_former_member_alone() -> None:
+    seen, _ = considered(replaced(), "c")
+
+    said = "\n".join(picture.conclusions(seen))
+
+    assert KEPT in said
+    assert "a (gone), b (gone) and the former member of c (given up) will not come back" in said
+    assert "Writes that only a, b and the former member of c held may be lost" in said
+    assert "The order would be: the former member of c counts as lost unless it reports." in said
+    assert "You vouch that no disk of the former member of c ever comes back." in said
+
+
+def test_so_does_the_order_that_is_written() -> None:
+    seen, request, _ = consider(replaced(), Wish(("c",)), Policy())
+    assert request is not None
+
+    said = picture.described(as_order(request), seen.replaced)
+
+    assert said.endswith(": the former member of c counts as lost unless it reports")
+
+
+def test_nobody_is_told_to_stop_an_etcd_that_its_agent_will_stop() -> None:
+    seen, _ = considered(replaced(holding=Holding.RUNNING), "c")
+
+    assert seen.obstacle == ""
+
+
+def test_one_that_runs_without_an_agent_is_in_the_way() -> None:
+    seen, _ = considered(replaced(holding=Holding.RUNNING, situation=""), "c")
+
+    assert seen.obstacle.startswith("something answers on an etcd port of c")
+
+
+@pytest.mark.parametrize("said", [{"cluster_id": "another"}, {"member_id": "2"}, {"guest": True}], ids=str)
+def test_no_other_data_is_taken_for_that_of_a_new_member(said: dict[str, Any]) -> None:
+    seen, _ = considered(replaced(**said))
+
+    assert "former member" not in "\n".join(picture.conclusions(seen))
+    assert "not frozen" not in seen.obstacle

@@ -2,15 +2,31 @@
 
 from __future__ import annotations
 
+from typing import Any
+
 import pytest
 from msgspec.structs import replace
 
 from eco.core.decision import Situation
-from eco.core.model import SHUT_OUT, Beat, Disk, Holding, Observation, Order, Origin, Running, Stamp
+from eco.core.model import SHUT_OUT, Beat, Charter, Disk, Holding, Observation, Order, Origin, Report, Running, Stamp
 from eco.core.sight import Unknown
 from eco.core.steps import Adopt, Burn, Hold, Start
 from eco.core.tick import tick
-from tests.core.scenes import POLICY, bare, founding, mine, nothing, says, scene, settled, url, voter
+from tests.core.scenes import (
+    NOW,
+    POLICY,
+    RUNNING,
+    WATCHED,
+    bare,
+    founding,
+    mine,
+    nothing,
+    says,
+    scene,
+    settled,
+    url,
+    voter,
+)
 
 
 @pytest.mark.parametrize(
@@ -126,3 +142,58 @@ def test_a_member_that_neither_the_charter_nor_its_own_stamp_knows_of_is_awaited
     step = settled(scene(disk, {"c": c}, charters=(charter,), gone=("x", "y"), alive=Beat(0))).step
 
     assert step == Hold("awaiting c, which holds data and has not frozen it for number 2")
+
+
+def stale(incarnation: str = "") -> Charter:
+    """Of an adopted cluster; the member that it names on c has been replaced by hand."""
+    return replace(
+        founding(founders=(voter("a"), voter("b"), replace(voter("c"), incarnation=incarnation))), origin=Origin.ADOPTED
+    )
+
+
+def successor(**other: Any) -> Report:
+    return says("c", Holding.HOLDING, incarnation="new", member_id="new c", **other)
+
+
+@pytest.mark.parametrize("incarnation", ["", "ic"], ids=["plain", "vouched for"])
+def test_a_survivor_that_no_record_names_is_told_apart_from_the_member_that_is_awaited(incarnation: str) -> None:
+    o = scene(bare(), {"b": None, "c": successor(frozen=2)}, charters=(stale(incarnation),), gone=("b",))
+
+    assert settled(o).because == (
+        "awaiting the former member of c (c holds the data of another member, which no record names; if the former one"
+        " is gone for good: eco recover --lost c, which keeps what c holds now)"
+    )
+
+
+def test_so_it_is_by_itself() -> None:
+    disk = mine(pledge=2, lost="bc", member_id="new a")
+    disk = replace(disk, stamp=replace(disk.stamp, incarnation="new", member_id="new a"))
+
+    because = settled(scene(disk, {"b": None, "c": None}, charters=(stale(),), gone=("b", "c"))).because
+
+    assert because.startswith("awaiting the former member of a (a holds the data of another member")
+    assert because.endswith("which keeps what a holds now)")
+
+
+def test_nobody_is_told_to_put_other_data_in_its_place() -> None:
+    because = settled(scene(mine(), {"b": None, "c": successor()}, charters=(stale("ic"),), process=RUNNING)).because
+
+    assert because == "no quorum serves; awaiting b and the former member of c; to go on without, ask eco recover"
+
+
+def test_an_order_that_was_given_is_not_asked_for_again() -> None:
+    order = Order(2, 1, "n", "a person", "", lost=(("c", ""),), alive=1)
+    running = replace(successor(), holding=Holding.RUNNING, situation="RESEEDING")
+
+    o = scene(bare(), {"b": None, "c": running}, charters=(stale(),), gone=("b",), orders=(order,))
+
+    assert settled(o).because == "awaiting c (RESEEDING, its data is not frozen for number 2)"
+
+
+def test_an_order_is_told_as_one_about_the_former_member() -> None:
+    order = Order(2, 1, "n", "a person", "", lost=(("c", ""),), alive=1)
+    o = scene(bare(), {"b": None, "c": successor(frozen=2)}, charters=(stale(),), gone=("b",), orders=(order,))
+
+    because = tick(replace(WATCHED, alive=(1, NOW)), o, POLICY).because
+
+    assert because.startswith("an order says that the former member of c will not come back")

@@ -120,7 +120,7 @@ def recover(  # noqa: PLR0913 -- each is an option
     if output is Output.JSON:
         say_json(_document(seen, order))
         return
-    say(f"{picture.described(order)}; {printable(how)}.")
+    say(f"{picture.described(order, seen.replaced)}; {printable(how)}.")
     if not no_follow:
         _follow(configuration(config), max(order.number, seen.number), o)
 

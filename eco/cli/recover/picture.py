@@ -12,10 +12,10 @@ from eco.cli.table import SILENT
 from eco.cli.text import printable
 from eco.core.quorum import majority
 from eco.core.seeding import listed
-from eco.core.view import Evidence
+from eco.core.view import Evidence, former_member
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Iterable, Iterator
 
     from rich.console import Console
 
@@ -33,7 +33,7 @@ def show(seen: Prospect, out: Console) -> None:
     for rank, voters in enumerate(seen.voter_sets, start=1):
         put(out, Text(_set_title(rank, len(seen.voter_sets)), style="bold"))
         for voter in voters:
-            put(out, _voter(voter), INDENT)
+            put(out, _voter(voter, seen.replaced), INDENT)
     out.print()
     for line in conclusions(seen):
         put(out, Text(printable(line)))
@@ -59,15 +59,19 @@ def conclusions(seen: Prospect) -> Iterator[str]:
         return
     if seen.generation:
         yield _sentence(seen.breach or "quorum may come back by itself: no voter set is proven broken")
+    for name in seen.replaced:
+        kept = "it is kept, and counts as any survivor's does"
+        yield f"{name} holds the data of another member than the records name: {kept}."
     unknown = {v.name for voters in seen.voter_sets for v in voters if v.evidence == Evidence.UNKNOWN.value}
     if seen.source and seen.obstacle and unknown:
-        yield f"What follows leaves out {listed(sorted(unknown))}, of whose data nothing is known."
+        yield f"What follows leaves out {listed(_called(unknown, seen.replaced))}, of whose data nothing is known."
     if seen.source:
         yield f"Generation {seen.number} would begin from {seen.source}."
     if seen.loss:
         yield _sentence(seen.loss)
     for order in seen.orders:
-        yield f"{described(order)}." if order.seq else f"The order would be: {_said(order)}. {_vouched(order)}"
+        unwritten = f"The order would be: {_said(order, seen.replaced)}. {_vouched(order, seen.replaced)}"
+        yield f"{described(order, seen.replaced)}." if order.seq else unwritten
     yield from _outlook(seen)
 
 
@@ -85,9 +89,9 @@ def _outlook(seen: Prospect) -> Iterator[str]:
         yield f"  {remedy}"
 
 
-def described(order: Order) -> str:
+def described(order: Order, replaced: tuple[str, ...] = ()) -> str:
     """An order that is written, in words."""
-    return f"Order {order.seq} for number {order.number}, by {order.by or '?'}: {_said(order)}"
+    return f"Order {order.seq} for number {order.number}, by {order.by or '?'}: {_said(order, replaced)}"
 
 
 def caution(seen: Prospect, order: Order) -> str:
@@ -102,28 +106,32 @@ def caution(seen: Prospect, order: Order) -> str:
         soon = "and the agents may bring it about as soon as they run"
         held = f"keep a majority of the voters stopped until generation {order.number} serves, and name each by --lost"
         return f"{ends}, {soon}: {held} (docs/recovery.md, Back to an earlier snapshot)"
-    names = _names(order)
+    names = _names(order, seen.replaced)
     return f"{ends}: keep {listed(names)} stopped until generation {order.number} serves" if names else ""
 
 
-def _said(order: Order) -> str:
+def _said(order: Order, replaced: tuple[str, ...]) -> str:
     counts = "is no founder" if order.number == 1 else "counts as lost"
-    words = [f"{name} {counts} unless it reports" for name in _names(order)]
+    words = [f"{name} {counts} unless it reports" for name in _names(order, replaced)]
     words += [f"begin from {order.snapshot}"] if order.snapshot else []
     words += ["data loss is accepted"] if order.accept_data_loss else []
     return ", ".join(words) or "recover from what is left"
 
 
-def _names(order: Order) -> list[str]:
+def _names(order: Order, replaced: tuple[str, ...]) -> list[str]:
     """Each once, however many data sets it ever had."""
-    return sorted({name for name, _ in order.lost})
+    return _called({name for name, _ in order.lost}, replaced)
 
 
-def _vouched(order: Order) -> str:
+def _called(names: Iterable[str], replaced: tuple[str, ...]) -> list[str]:
+    return [former_member(name) if name in replaced else name for name in sorted(names)]
+
+
+def _vouched(order: Order, replaced: tuple[str, ...]) -> str:
     """What a person takes upon himself by the order that is not written yet."""
     if not order.lost:
         return ""
-    names = listed(_names(order))
+    names = listed(_names(order, replaced))
     if order.number == 1:
         return f"You vouch that {names} holds no data of this cluster."
     return (
@@ -140,10 +148,11 @@ def _set_title(rank: int, count: int) -> str:
     return "Voters" if count == 1 else f"Voters, set {rank} of the {count} that may be in force"
 
 
-def _voter(voter: VoterLine) -> Text:
+def _voter(voter: VoterLine, replaced: tuple[str, ...]) -> Text:
     style = "red" if voter.lost else "yellow" if voter.why else "green"
     why = f": {voter.why}" if voter.why else ""
-    return Text(printable(f"{voter.name}  {voter.evidence}{why}"), style=style)
+    (name,) = _called([voter.name], replaced)
+    return Text(printable(f"{name}  {voter.evidence}{why}"), style=style)
 
 
 def _nodes(nodes: tuple[Node, ...]) -> Table:
