@@ -75,7 +75,7 @@ def due(view: View, memory: Memory, policy: Policy) -> str:
     charter = view.charter
     if view.registry is None or charter is None or view.quorum_seen or charter.number < view.newest:
         return ""
-    if electing(view, memory, policy):
+    if view.serves_unseen or electing(view, memory, policy):
         return ""
     return breach(view) or ("an operator asked for a recovery" if view.orders else "")
 
@@ -152,6 +152,8 @@ def frozen(view: View, memory: Memory, policy: Policy) -> Step:
     if pledge.number != view.next_number:
         pledged = f"I pledged my data for number {pledge.number}, which the registry does not know: was it rolled back?"
         return Hold(f"{pledged} if no newer generation lives anywhere, `eco recover --yes` goes on from there")
+    if view.serves_unseen:
+        return Burn(pledge.number, "my generation serves, and turns eco away: burn the number that I am frozen for")
     if burn := outlived(view, memory):
         return burn
     if not breach(view, frozenset(pledge.lost)) and not view.orders:

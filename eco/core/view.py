@@ -1241,6 +1241,14 @@ class View:
         because = "" if isinstance(self.o.mine, Known) else self.o.mine.because
         return f"my etcd tells me nothing: {because}" if because.startswith(SHUT_OUT) else ""
 
+    @property
+    def serves_unseen(self) -> bool:
+        """A peer's etcd has confirmed a read at this look, and tells me nothing else; by their agents, those that serve
+        are of the newest cluster."""
+        refusal = "" if isinstance(self.o.theirs, Known) else self.o.theirs.because
+        served = {r.cluster_id for r in self.reports.values() if r.serving} - {""}
+        return refusal.startswith(SHUT_OUT) and served == {self._due}
+
     @cached_property
     def voters(self) -> tuple[Member, ...]:
         """Etcd's voters in that view."""

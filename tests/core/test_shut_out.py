@@ -10,7 +10,7 @@ from msgspec.structs import replace
 from eco.core.decision import Situation
 from eco.core.model import SHUT_OUT, Beat, Charter, Disk, Holding, Observation, Order, Origin, Report, Running, Stamp
 from eco.core.sight import Unknown
-from eco.core.steps import Adopt, Burn, Hold, Start
+from eco.core.steps import Adopt, Burn, Hold, Release, Start
 from eco.core.tick import tick
 from tests.core.scenes import (
     NOW,
@@ -18,6 +18,7 @@ from tests.core.scenes import (
     RUNNING,
     WATCHED,
     bare,
+    burnt,
     founding,
     mine,
     nothing,
@@ -197,3 +198,41 @@ def test_an_order_is_told_as_one_about_the_former_member() -> None:
     because = tick(replace(WATCHED, alive=(1, NOW)), o, POLICY).because
 
     assert because.startswith("an order says that the former member of c will not come back")
+
+
+def beside_a_quorum(disk: Disk, cluster_id: str = "c1", refusal: str = SHUT_OUT, **other: Any) -> Observation:
+    """x and y of the charter are gone. b and c have taken their places by hand, serve, and turn every agent away."""
+    charter = replace(founding(founders=tuple(map(voter, "axy"))), origin=Origin.ADOPTED)
+    peers = {n: says(n, Holding.RUNNING, serving=True, situation="BLIND", cluster_id=cluster_id) for n in "bc"}
+    charters = (charter, *other.pop("charters", ()))
+    theirs = Unknown(f"{refusal}: denied")
+    return scene(disk, peers, charters=charters, gone=("x", "y"), alive=Beat(0), theirs=theirs, **other)
+
+
+def test_a_member_that_is_frozen_beside_a_quorum_that_turns_it_away_burns_its_number() -> None:
+    decision = settled(beside_a_quorum(mine(pledge=2, lost="xy")))
+
+    assert isinstance(decision.step, Burn)
+    assert (decision.step.number, decision.refused) == (2, ())
+
+
+def test_it_is_released_then_and_started() -> None:
+    assert isinstance(settled(beside_a_quorum(mine(pledge=2, lost="xy"), charters=(burnt(),))).step, Release)
+    assert isinstance(settled(beside_a_quorum(mine(), charters=(burnt(),))).step, Start)
+
+
+def test_it_is_not_frozen_anew_while_it_looks_for_the_leader() -> None:
+    o = beside_a_quorum(mine(), charters=(burnt(),), process=RUNNING, mine=Unknown("denied"))
+
+    decision = settled(o)
+
+    assert (decision.situation, type(decision.step)) == (Situation.WAITING_FOR_QUORUM, Hold)
+
+
+@pytest.mark.parametrize(
+    ("cluster_id", "refusal", "pledge"),
+    [("another", SHUT_OUT, 2), ("", SHUT_OUT, 2), ("c1", "no leader", 2), ("c1", SHUT_OUT, 3)],
+    ids=["another cluster", "a nameless one", "no read is confirmed", "the registry has lost a number"],
+)
+def test_nothing_less_ends_its_pledge(cluster_id: str, refusal: str, pledge: int) -> None:
+    assert isinstance(settled(beside_a_quorum(mine(pledge=pledge, lost="xy"), cluster_id, refusal)).step, Hold)
