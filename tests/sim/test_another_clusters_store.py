@@ -122,6 +122,28 @@ def test_its_snapshots_are_neither_restored_over_a_survivor_nor_deleted(*, recov
     played(stage, story, loses=True)
 
 
+def test_the_snapshots_of_a_drill_on_a_copy_of_the_store_are_not_restored_over_a_survivor() -> None:
+    """They have this registry's id and the number of a generation that was founded here, too."""
+    stage, own = two_clusters()
+
+    async def story() -> None:
+        await both_serve(stage, own)
+        registry_id = next(json.loads(d)["registry_id"] for d in snapshots(stage.store).values() if b"raw_size" in d)
+        for key, data in snapshots(own).items():
+            copy = json.dumps(json.loads(data) | {"registry_id": registry_id}).encode() if b"raw_size" in data else data
+            stage.store.objects[key] = copy
+        production = stage.clusters[stage.judge.charters[1].cluster_id]
+        await stage.until(lambda _: holds(stage.machines["a"], production.committed), WELL, "in step", every=INSTANT)
+        acknowledged = production.committed.writes()
+
+        destroy(stage, "bc")
+        await stage.until(founded(2), WELL, "recovered")
+
+        assert acknowledged <= stage.clusters[stage.judge.charters[2].cluster_id].committed.writes()
+
+    played(stage, story, loses=True)
+
+
 async def left_by_staging(stage: Stage, store: Objects, left: str) -> Volume:
     """The volume of a machine of staging, which is no more, with what is `left` on it."""
     _, machine = await both_serve(stage, store)
