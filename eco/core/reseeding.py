@@ -49,6 +49,7 @@ from eco.core.survivors import (
     falls_short,
     hindrance,
     is_forced,
+    is_foreign,
     is_last_word,
     loan,
     no_source,
@@ -342,6 +343,8 @@ def loss(view: View, side: Side, restored: Restored, source: DataSet | Snapshot)
     """What may be missing of what was acknowledged; None when it is proven that nothing is."""
     if not side.bump and not restored.dropped:
         return None
+    if is_foreign(source, view.registry):
+        return Loss(0, 0, f"everything that generation {view.newest} held is lost: the snapshot is another cluster's")
     logs = [s.last_index for s in data_sets(view) if s.generation == view.newest]
     mine = view.disk.last_index if view.disk and view.generation == view.newest else 0
     until = max([_beaten(view, restored), mine, *logs])

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
 
-from eco.core.model import MEMBER, Data, DataSet, Holding, Loan, Medium, Presence, Snapshot, Verdict
+from eco.core.model import MEMBER, ArchiveView, Data, DataSet, Holding, Loan, Medium, Presence, Snapshot, Verdict
 from eco.core.quorum import broken_by, majority
 from eco.core.seeding import excused, listed
 from eco.core.sight import Known
@@ -21,7 +21,7 @@ if TYPE_CHECKING:
     from collections.abc import Collection, Mapping
 
     from eco.core.decision import Memory
-    from eco.core.model import ArchiveView, Disk, Id, Order, RegistryView, Report, Voter, Work
+    from eco.core.model import Disk, Id, Order, RegistryView, Report, Voter, Work
     from eco.core.policy import Policy
 
 SPARES = 3
@@ -469,6 +469,13 @@ def own(archive: ArchiveView, registry: RegistryView | None) -> ArchiveView:
     if theirs and not archive.condemned and not archive.unread:  # whose those are, nothing tells
         archive = replace(archive, lived=max((s.generation for s in kept), default=0))
     return replace(archive, snapshots=kept)
+
+
+def is_foreign(source: DataSet | Snapshot | None, registry: RegistryView | None) -> bool:
+    """Whether it is a snapshot that counts only by a person's choice: it holds nothing of what this cluster held."""
+    if not isinstance(source, Snapshot) or registry is None:
+        return False
+    return not own(ArchiveView((source,)), replace(registry, orders=())).snapshots
 
 
 def told_registry(view: View) -> str:

@@ -291,6 +291,8 @@ def _without(view: View, snapshot: Snapshot) -> View:
 
 def _loss(view: View, source: DataSet | Snapshot | None) -> str:
     """What a recovery from there may lose."""
+    if survivors.is_foreign(source, view.registry):
+        return "everything that this cluster held would be lost: that snapshot is of another"
     if isinstance(source, Snapshot):
         more = _known_end(view, source) + _opened(view, source)
         return f"every write after its revision {source.revision} would be lost{more}"

@@ -156,7 +156,10 @@ def _snapshot(o: Observation, name: str) -> Snapshot:
 
 
 def _check_reach(o: Observation, chosen: Snapshot) -> None:
-    """To go back behind what survives takes a flag of its own."""
+    """To go back behind what survives takes a flag of its own. Another cluster's terms and indices tell nothing."""
+    if survivors.is_foreign(chosen, View(o).registry):
+        everything = f"{chosen.key} is of another cluster, and all that this one held would be given up"
+        raise Refused(f"{everything}: add --accept-data-loss if that is what you want")
     logs = [each for each in survivors.data_sets(frozen_view(o)) if survivors.beyond(each, chosen)]
     if logs:
         holders = listed(sorted({each.holder for each in logs}))

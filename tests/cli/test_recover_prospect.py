@@ -607,3 +607,20 @@ def test_no_other_data_is_taken_for_that_of_a_new_member(said: dict[str, Any]) -
 
     assert "former member" not in "\n".join(picture.conclusions(seen))
     assert "not frozen" not in seen.obstacle
+
+
+# ------------------------------------------------------------------ another cluster's snapshot
+
+THEIRS = replace(SNAPSHOT, key="snapshots/00000001/theirs.db.zst", term=9, registry_id="r2", cluster_id="c2")
+
+
+def test_another_clusters_snapshot_is_not_ordered_unless_the_loss_is_accepted() -> None:
+    """Its term is higher than the survivor's, and tells nothing."""
+    o = look((SNAPSHOT, THEIRS), a=report("a"))
+
+    _, refusal = considered(o, "b", "c", snapshot="theirs")
+    seen, _ = considered(o, "b", "c", snapshot="theirs", accept=True)
+
+    assert f"{THEIRS.key} is of another cluster" in refusal
+    assert "--accept-data-loss" in refusal
+    assert seen.loss == "everything that this cluster held would be lost: that snapshot is of another"

@@ -339,6 +339,7 @@ async def test_another_clusters_snapshot_is_not_the_newest(eco: Eco, config: Pat
     verified = await eco("snapshot", "verify", "--config", config)
 
     assert (await listed(config))[-1].key == best.key
+    assert f"{best.key} is of another cluster" in (await eco("snapshot", "list", "--config", config)).stderr
     assert "n-early" in restored.stdout
     assert "n-early" in verified.stdout
 

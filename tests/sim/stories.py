@@ -143,11 +143,11 @@ def generations(stage: Stage) -> list[int]:
     return [number for number, charter in stage.judge.charters.items() if charter.founders]
 
 
-async def order(stage: Stage, number: int, *lost: str, accept_data_loss: bool = False) -> None:
+async def order(stage: Stage, number: int, *lost: str, snapshot: str = "", accept_data_loss: bool = False) -> None:
     """`eco recover`, which says that these voters of the first generation will not come back."""
     incarnations = {v.name: v.incarnation for v in stage.judge.charters[1].founders}
     named = tuple((name, incarnations[name]) for name in lost)
-    said = Order(number, 0, stage.draw(), "a person", "", named, accept_data_loss=accept_data_loss)
+    said = Order(number, 0, stage.draw(), "a person", "", named, snapshot=snapshot, accept_data_loss=accept_data_loss)
     agents = [m.agent for m in stage.machines.values() if m.agent is not None and m.name not in stage.store.cut]
     await agents[0].world.registry.order(said)
 

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 import pytest
 
 from eco.core.decision import Situation
-from eco.core.model import DataSet, Stamp
+from eco.core.model import MEMBER, DataSet, Loss, Stamp
 from eco.sim.disk import Aside
 from eco.sim.stage import Provider, Stage, healthy
 from eco.sim.store import Objects
@@ -22,6 +22,7 @@ from tests.sim.stories import (
     founded,
     generations,
     holds,
+    order,
     played,
     sign_of_life,
     wipe,
@@ -140,6 +141,32 @@ def test_the_snapshots_of_a_drill_on_a_copy_of_the_store_are_not_restored_over_a
         await stage.until(founded(2), WELL, "recovered")
 
         assert acknowledged <= stage.clusters[stage.judge.charters[2].cluster_id].committed.writes()
+
+    played(stage, story, loses=True)
+
+
+def stored(store: Objects) -> list[str]:
+    """The snapshots as an order names them, by generation and revision."""
+    return sorted(key.partition("/")[2] for key in snapshots(store) if key.endswith(".zst"))
+
+
+def test_who_begins_from_its_snapshot_is_told_that_everything_is_lost() -> None:
+    stage, own = two_clusters()
+
+    async def story() -> None:
+        await both_serve(stage, own)
+        stage.store.objects.update(snapshots(own))
+        theirs = stored(own)[-1]
+
+        destroy(stage, "bc")
+        await order(stage, 2, snapshot=theirs, accept_data_loss=True)
+        await stage.until(founded(2), WELL, "recovered")
+
+        charter = stage.judge.charters[2]
+        assert charter.source == theirs
+        assert charter.loss == Loss(
+            0, 0, "everything that generation 1 held is lost: the snapshot is another cluster's"
+        )
 
     played(stage, story, loses=True)
 

@@ -40,18 +40,23 @@ def list_(config: ConfigOption = DEFAULT, output: OutputOption = Output.TEXT) ->
     0  there is at least one
     1  there is none, or the store cannot be read
     """
-    view = finished(_look(configuration(config)))
+    view, foreign = finished(_look(configuration(config)))
     now = datetime.now(UTC)
     if output is Output.JSON:
         say_json(listing.document(view, now))
     else:
         _show(view, now)
+    for key in foreign:
+        warn(f"eco: {printable(key)} is of another cluster: it is restored only where it is named")
     raise typer.Exit(Exit.OK if view.snapshots else Exit.FAILED)
 
 
-async def _look(config: Config) -> ArchiveView:
+async def _look(config: Config) -> tuple[ArchiveView, list[str]]:
+    """All of them, and the keys of those that are not this cluster's."""
     async with archive(config) as opened:
-        return await opened.look()
+        view = await opened.look()
+        own = {each.key for each in (await ours(view, config)).snapshots}
+        return view, [each.key for each in view.snapshots if each.key not in own]
 
 
 def _show(view: ArchiveView, now: datetime) -> None:
