@@ -15,7 +15,7 @@ from msgspec.structs import replace
 
 from eco.core import claims, reseeding, seeding, survivors
 from eco.core.decision import Cautions, Memory, Situation
-from eco.core.model import ArchiveView, DataSet, Holding, Report, Snapshot
+from eco.core.model import ArchiveView, Charter, DataSet, Holding, Origin, Report, Snapshot, Verdict
 from eco.core.seeding import listed
 from eco.core.sight import Known, Sight, Unknown
 from eco.core.view import LOST, Evidence, View, former_member
@@ -225,8 +225,10 @@ def _with(o: Observation, order: Order | None) -> Observation:
     """The look once the order is written, when no number is open before its own any more."""
     if order is None or isinstance(o.registry, Unknown):
         return o
-    order = replace(order, number=View(o).next_number)
-    return replace(o, registry=Known(replace(o.registry.value, orders=(*o.registry.value.orders, order))))
+    registry, skipped = o.registry.value, range(View(o).next_number, order.number)
+    burnt = (Charter(number, Verdict.BURNS, "", "", "", (), Origin.NOTHING, order.by, "", "") for number in skipped)
+    written = replace(registry, charters=(*registry.charters, *burnt), orders=(*registry.orders, order))
+    return replace(o, registry=Known(written))
 
 
 def _node(name: str, sight: Sight[Report]) -> Node:

@@ -60,7 +60,7 @@ def request(o: Observation, wish: Wish) -> RecoverRequest:
     if chosen is not None and not wish.accept_data_loss:
         _check_reach(o, chosen)
     return RecoverRequest(
-        number=_number(view),
+        number=_number(view, chosen),
         lost=tuple(sorted(lost | absent)),
         snapshot=chosen.key if chosen is not None else "",
         accept_data_loss=wish.accept_data_loss,
@@ -79,12 +79,14 @@ def _unwatched(view: View) -> list[str]:
     return []
 
 
-def _number(view: View) -> int:
-    """The next one; or a later one, where the registry has lost some that a survivor or a snapshot still knows of."""
+def _number(view: View, chosen: Snapshot | None = None) -> int:
+    """The next one; or a later one, where the registry has lost some that a survivor or a snapshot still knows of.
+    Another cluster's snapshot counts once it is chosen, and so does its generation."""
     if forgotten(view):  # what is lost is given back under its own number: burnt it never could be
         return view.next_number
     frozen = [r.frozen for r in view.reports.values()]
-    return max([view.next_number, survivors.generation_told(view) + 1, *frozen]) if view.charter else view.next_number
+    told = max(survivors.generation_told(view), chosen.generation if chosen is not None else 0)
+    return max([view.next_number, told + 1, *frozen]) if view.charter else view.next_number
 
 
 def withdrawn(o: Observation) -> int:

@@ -624,3 +624,13 @@ def test_another_clusters_snapshot_is_not_ordered_unless_the_loss_is_accepted() 
     assert f"{THEIRS.key} is of another cluster" in refusal
     assert "--accept-data-loss" in refusal
     assert seen.loss == "everything that this cluster held would be lost: that snapshot is of another"
+
+
+def test_an_order_for_a_later_generation_of_another_cluster_is_for_the_number_behind_that() -> None:
+    """Once it is named it counts, and would tell of a registry that was rolled back."""
+    o = look((SNAPSHOT, replace(THEIRS, generation=3)), a=report("a"))
+
+    seen, request, _ = consider(o, Wish(("b", "c"), (), "theirs", accept_data_loss=True), Policy())
+
+    assert request is not None
+    assert (request.number, seen.number, seen.obstacle) == (4, 4, "")
