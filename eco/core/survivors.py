@@ -448,14 +448,15 @@ def archive_of(view: View) -> ArchiveView | None:
 
 def own(archive: ArchiveView, registry: RegistryView | None) -> ArchiveView:
     """Without the snapshots of a cluster that was pointed at this store by mistake: their terms and indices compare
-    with none of ours. What was there before the first founding counts, and so does what a person has chosen.
+    with none of ours. What was there before the first founding counts, and so does what a person has chosen last.
 
     A drill on a copy of the store has this registry's id: where a generation was founded here, its cluster decides.
     """
     founded = [c for c in registry.charters if c.verdict is Verdict.FOUNDS] if registry is not None else []
     if registry is None or not registry.registry_id or not founded:
         return archive
-    chosen = {order.snapshot for order in registry.orders} | {charter.source for charter in founded}
+    named = [order.snapshot for order in registry.orders if order.snapshot]
+    chosen = {*named[-1:], *(charter.source for charter in founded)}
     clusters, numbers = {charter.cluster_id for charter in founded}, {charter.number for charter in founded}
     first = min(numbers)
 

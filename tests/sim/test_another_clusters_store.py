@@ -171,6 +171,24 @@ def test_who_begins_from_its_snapshot_is_told_that_everything_is_lost() -> None:
     played(stage, story, loses=True)
 
 
+def test_its_snapshot_counts_no_more_once_a_later_order_names_another() -> None:
+    stage, own = two_clusters()
+
+    async def story() -> None:
+        await both_serve(stage, own)
+        ours, theirs = stored(stage.store)[0], stored(own)[-1]
+        stage.store.objects.update(snapshots(own))
+
+        destroy(stage, "bc")
+        await order(stage, 2, snapshot=theirs, accept_data_loss=True)
+        await order(stage, 2, snapshot=ours)
+        await stage.until(founded(2), WELL, "recovered")
+
+        assert stage.judge.charters[2].source == MEMBER
+
+    played(stage, story, loses=True)
+
+
 async def left_by_staging(stage: Stage, store: Objects, left: str) -> Volume:
     """The volume of a machine of staging, which is no more, with what is `left` on it."""
     _, machine = await both_serve(stage, store)
