@@ -105,6 +105,38 @@ def test_five_that_are_watched_and_all_stopped_leave_a_final_snapshot(new_fleet:
 
 
 @pytest.mark.long
+def test_all_that_stop_while_the_leader_alone_lacks_the_store_lose_nothing(new_fleet: Callable[..., Fleet]) -> None:
+    fleet = new_fleet()
+    for node in fleet.nodes.values():
+        (node.home / "share").symlink_to(fleet.store)
+        node.extra = {"snapshot": {"dir": str(node.home / "share")}}
+        fleet.configure(node)
+    last, (_, cluster_id) = fleet.born().leader(), newest(fleet)
+    some(fleet, 1)
+    share = last.home / "share"
+    share.unlink()
+    share.touch()
+    eventually(lambda: last.status().get("unable"), 30, "the leader tells that it lacks the store", explain=last.shown)
+    fleet.ledger.flowing()
+
+    followers = others(fleet, last)
+    for node in followers:  # else the leader may hand over, and be the first to stop
+        node.terminate()
+    eventually(lambda: any(node.pid is None for node in followers), FINAL, "one has stopped", explain=fleet.picture)
+    last.terminate()
+    for node in fleet.nodes.values():
+        node.ended(90)
+    since = destroy(fleet.nodes.values())
+    share.unlink()
+    share.symlink_to(fleet.store)
+    fleet.start()
+
+    charter = recovered(fleet, since, 2)
+    assert not charter["source"].endswith(f"-{last.name}.db.zst")
+    check_no_loss(fleet, charter, cluster_id)
+
+
+@pytest.mark.long
 def test_the_last_one_that_stops_without_a_quorum_saves_its_whole_log(new_fleet: Callable[..., Fleet]) -> None:
     fleet = new_fleet(extra=QUICK).born()
     last, (_, cluster_id) = fleet.leader(), newest(fleet)
