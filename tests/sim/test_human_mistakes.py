@@ -60,7 +60,7 @@ def test_a_node_without_its_store_makes_no_registry_of_its_own_and_the_others_ta
         await leave_only(stage, owner.name)
         await stage.for_seconds(300)
 
-        assert {key.split("/")[1] for key in private.objects} == {"greetings"}
+        assert {key.split("/")[1] for key in private.objects} == {"greetings", "sighting.json"}
         assert "the store holds nothing of the registry" in says(owner)
         reboot_with(owner, stage.store)
         await stage.until(founded(2), WELL, "recovered")
