@@ -222,9 +222,11 @@ class Wire:
         await self._close(list(self._open))
 
     async def _close_unused(self) -> None:
-        """Close what was idle for long, as is soon what was opened with certificates that are renewed."""
-        oldest = time.monotonic() - self._idle
-        await self._close([to for to, connection in self._open.items() if connection.used < oldest])
+        """Close what was idle for long, as is soon what was opened with certificates that are renewed. Not during a
+        log-in, which tries every connection."""
+        if not self._entering.locked():
+            oldest = time.monotonic() - self._idle
+            await self._close([to for to, connection in self._open.items() if connection.used < oldest])
 
     async def _close(self, ends: list[tuple[str, Tls | None]]) -> None:
         for connection in [self._open.pop(to) for to in ends]:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 from typing import TYPE_CHECKING, Any
 
 import pytest
@@ -11,13 +12,15 @@ from eco.acl.keeping import Keeper
 from eco.acl.plan import ROOT, AddRole, Found, Permit, Step, Wanted, plan
 from eco.acl.rights import Mode, Permission, Span, below
 from eco.config.access import AclConfig, PermissionConfig, RoleConfig, UserConfig
-from eco.errors import Refused
-from eco.etcd.client import Denied
+from eco.errors import Refused, Unavailable
+from eco.etcd.client import Denied, EtcdClient, Login
 from tests.acl.conftest import SECRET
 from tests.etcd.servers import until
+from tests.etcd.test_client import black_hole
 
 if TYPE_CHECKING:
     from tests.acl.conftest import Guarded
+    from tests.support import Addresses
 
 READERS = RoleConfig("readers", (PermissionConfig("read", range_end="/foo5", key="/foo1"),))
 WRITERS = RoleConfig("writers", (PermissionConfig("readwrite", prefix=True, key="/registry"),))
@@ -129,6 +132,24 @@ async def test_a_mode_is_narrowed_behind_a_stand_in_as_etcd_has_it(guarded: Guar
     assert set((await _found(guarded)).roles["r"]) == {point, more, Permission(wide.span, Mode.READ)}
     with pytest.raises(Refused):
         await take(agent, urls, AddRole("r"), str)
+
+
+async def test_a_log_in_outlives_the_idle_connections_that_it_tries(guarded: Guarded, addresses: Addresses) -> None:
+    await keeper().apply(guarded.agent, guarded.urls)
+    client = EtcdClient(logins=lambda: (Login("root", "wrong"),), look=0.1, idle=0.3)
+    silent, nobody = addresses.several(2)
+    with black_hole(silent):
+        with pytest.raises(Unavailable):
+            await client.status((silent.client_url,))
+
+        entering = asyncio.create_task(guarded.get(client, "/foo1"))
+        while not entering.done():
+            await client.readable((nobody.client_url,))
+            await asyncio.wait((entering,), timeout=0.05)
+
+    with pytest.raises(Denied, match="no login that etcd takes"):
+        entering.result()
+    await client.close()
 
 
 async def _found(guarded: Guarded) -> Found:
