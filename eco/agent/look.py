@@ -342,7 +342,8 @@ class Looker:
                 sight = await question
                 if isinstance(sight, Known) and sight.value.readable:
                     return sight
-                trouble = sight if isinstance(sight, Unknown) else Unknown(f"{name} serves no linearizable read")
+                if not trouble.because.startswith(SHUT_OUT):  # a confirmed read, whatever the others lack
+                    trouble = sight if isinstance(sight, Unknown) else Unknown(f"{name} serves no linearizable read")
         finally:
             for question in asked.values():
                 question.cancel()

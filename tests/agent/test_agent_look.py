@@ -141,6 +141,20 @@ async def test_who_is_turned_away_by_the_etcd_of_a_peer_that_serves_says_so(site
     assert unknown((await a.look()).theirs).startswith(SHUT_OUT)
 
 
+@pytest.mark.parametrize(("shut", "ended"), ["bc", "cb"])
+async def test_a_read_that_one_peers_etcd_confirms_is_not_hidden_by_the_failure_of_another(
+    site: Site, shut: str, ended: str
+) -> None:
+    await site.alive("abcde")
+    a, b, c, *_ = site.nodes.values()
+    await show(b, c)
+    a.child.end(Exit.CRASHED)
+    site.shut.add(shut)
+    site.nodes[ended].child.end(Exit.CRASHED)
+
+    assert View(await a.look()).serves_unseen
+
+
 async def test_ports_are_tried_only_before_a_birth(site: Site) -> None:
     a, b = site.add("ab")
 
