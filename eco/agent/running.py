@@ -62,8 +62,8 @@ PARTING = 10.0
 """Seconds between two words to a provider that holds the end of this instance back."""
 UNHURRIED = 600.0
 """Seconds that a final snapshot may take where only the provider waits."""
-DELAYED = 2.0
-"""Seconds between two looks at disk and store, of an agent that waits for its address or its certificate."""
+AT_FIRST = 5.0
+"""Seconds that the provider, or the store, may take to answer before the loop begins."""
 JOINING = frozenset({Situation.ABSENT, Situation.DAMAGED, Situation.SUPERSEDED})
 
 
@@ -166,8 +166,8 @@ class Agent:
         if told:
             self._told_to_stop()
         self._loop.looker.remembered(address.recall(self._group_file))
-        instance = await self._begin()
-        if instance is None:
+        instance = self._loop.listed = await self._myself()
+        if instance is None or not await self._have_certificate(instance):
             await self._world.child.stop(GRACE)  # one that ran already: nobody would look after it
             return OK
         await signing.begin(self._jwt, self._shared, lived=(self._data.path / MEMBER).exists())
@@ -259,34 +259,12 @@ class Agent:
 
     # ------------------------------------------------------------ beginning
 
-    async def _begin(self) -> Instance | None:
-        """Myself, with an address and a certificate; None when told to stop first."""
-        meanwhile = asyncio.create_task(self._sight())
-        try:
-            instance = self._loop.listed = await self._myself()
-            return instance if instance is not None and await self._have_certificate(instance) else None
-        finally:
-            meanwhile.cancel()
-
-    async def _sight(self) -> None:
-        """The loop may never begin, and the store has to know of my data all the same (decision 56). A directory
-        without any is not looked at: that would stamp it."""
-        world, looker = self._world, self._loop.looker
-        while True:
-            await asyncio.sleep(DELAYED)
-            with contextlib.suppress(Unavailable, Refused, Corrupt, OSError):
-                if (self._data.path / MEMBER).exists():
-                    registry = Known(await world.registry.look())
-                    disk, process = looker.look_at_disk(), world.child.look()
-                    o = Observation(world.now(), world.me, world.cluster, looker.group, disk, process, registry)
-                    await self._loop.records.sight(o)
-
     async def _myself(self) -> Instance | None:
         """My own address: the provider's word, or what it said last time; None when told to stop first."""
         pause = 0.5
         while not self._stop_asked.is_set():
             try:
-                async with asyncio.timeout(5.0):
+                async with asyncio.timeout(AT_FIRST):
                     self._loop.looker.heard(await self._world.provider.look())
                     address.note(self._group_file, self._loop.looker.known)
             except (Unavailable, Corrupt, Refused, TimeoutError) as trouble:
@@ -296,6 +274,7 @@ class Agent:
                 log.warning("The provider cannot be asked: %s.%s", because, _kept(known))
             if self._loop.looker.instance is not None:
                 return self._loop.looker.instance
+            await self._sight()
             await self._rest(pause)
             pause = min(pause * 2, 30.0)
         return None
@@ -309,11 +288,26 @@ class Agent:
                 await mine.begin(self._names(instance), lived=lived, elder=self._elder)
             except (Unavailable, Refused, Corrupt) as trouble:
                 log.warning("This node has no certificate yet: %s. Trying again.", str(trouble).rstrip("."))
+                await self._sight()
                 await self._rest(pause)
                 pause = min(pause * 2, 10.0)
             else:
                 return True
         return mine is None
+
+    async def _sight(self) -> None:
+        """The loop may never begin, and the store has to know of my data all the same (decision 56). A directory
+        without any is not looked at: that would stamp it."""
+        world, looker, places = self._world, self._loop.looker, (MEMBER, "eco/old")
+        try:
+            if not self._stop_asked.is_set() and any((self._data.path / place).exists() for place in places):
+                async with asyncio.timeout(AT_FIRST):
+                    registry = Known(await world.registry.look())
+                    disk, process = looker.look_at_disk(), world.child.look()
+                    o = Observation(world.now(), world.me, world.cluster, looker.group, disk, process, registry)
+                    await self._loop.records.sight(o)
+        except (Unavailable, Refused, Corrupt, OSError) as trouble:
+            log.warning("Not written down: %s", str(trouble) or "the registry does not answer")
 
     async def _elder(self) -> str:
         """Another node that has a certificate, by its name; "" where none shows any."""

@@ -152,6 +152,55 @@ def test_a_remembered_address_does_for_a_provider_that_fails(
     assert any("runs as a of cluster k" in line for line in told)
 
 
+class Silent(Roll):
+    """A provider that never answers; the supervisor sends SIGTERM when it is asked for the second time."""
+
+    def __init__(self) -> None:
+        super().__init__("a", Group((), desired=1))
+        self._left = 2
+
+    async def look(self) -> Group:
+        self._left -= 1
+        if not self._left:
+            os.kill(os.getpid(), signal.SIGTERM)
+        raise Unavailable("no route")
+
+
+def leave_a_log(place: Path) -> None:
+    """Data of etcd's, be it unreadable."""
+    (place / "member" / "wal").mkdir(parents=True)
+    (place / "member" / "wal" / f"{0:016x}-{0:016x}.wal").write_bytes(b"rotten" * 100)
+
+
+@pytest.mark.parametrize("place", [".", "eco/old/earlier"])
+def test_an_agent_without_an_address_writes_down_its_data_wherever_that_lies(config: Config, place: str) -> None:
+    store = MemoryStore()
+    leave_a_log(config.etcd.data_dir / place)
+
+    assert run(dataclasses.replace(config, provider=Silent(), store=store)) == OK
+
+    assert list(store.objects) == ["k/sighting.json"]
+
+
+def test_it_says_so_where_the_store_does_not_take_that(config: Config, capsys: pytest.CaptureFixture[str]) -> None:
+    store = MemoryStore()
+    store.down = "no bucket"
+    leave_a_log(config.etcd.data_dir)
+
+    assert run(dataclasses.replace(config, provider=Silent(), store=store)) == OK
+
+    assert "Not written down: no bucket" in lines(capsys)
+
+
+def test_without_data_it_writes_nothing(config: Config) -> None:
+    store = MemoryStore()
+
+    assert run(dataclasses.replace(config, provider=Silent(), store=store)) == OK
+
+    assert not store.objects
+    assert not (config.etcd.data_dir / "eco" / "stamp.json").exists()
+
+
 def test_a_hostile_memory_is_said_and_not_used(config: Config, capsys: pytest.CaptureFixture[str]) -> None:
     (config.etcd.data_dir / "eco").mkdir(parents=True)
     (config.etcd.data_dir / "eco" / "group.json").write_bytes(b'{"instances": [{"name": "a", "address": 7}]}')
