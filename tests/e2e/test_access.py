@@ -12,6 +12,7 @@ import pytest
 from tests.e2e.gateway import TOKEN, NoAnswerError
 from tests.e2e.harness import Fleet
 from tests.e2e.patience import eventually
+from tests.e2e.plain import PlainEtcd
 from tests.e2e.processes import etcd_binary
 from tests.e2e.recovery import QUICK, SERVICE, STRENGTH, destroy, power_off, revive
 from tests.e2e.surfaces import drawn, surfaces
@@ -252,3 +253,61 @@ def test_no_empty_cluster_follows_a_plain_one_that_has_never_let_the_agents_in(n
     eventually(lambda: any("eco recover" in node.because for node in nodes), 60, "a person is asked")
     assert [(one["origin"], one["cluster_id"]) for one in fleet.charters()] == [("adopted", cluster)]
     assert not any(node.etcd_pid() for node in nodes)
+
+
+def as_root(node: Node, *words: str) -> str:
+    """What etcdctl says there, once it succeeds: for some seconds after a change of members etcd refuses the next."""
+    etcdctl = [
+        str(etcd_binary().with_name("etcdctl")),
+        "--endpoints",
+        node.url(2379),
+        f"--user=root:{PASSWORDS['root']}",
+    ]
+
+    def said() -> str:
+        ended = subprocess.run([*etcdctl, *words], capture_output=True, text=True, check=False)
+        return "" if ended.returncode else ended.stdout
+
+    return eventually(said, 30, f"etcdctl {' '.join(words)}", explain=node.tail)
+
+
+def replace_by_hand(fleet: Fleet, old: Node, member_id: str, name: str) -> Node:
+    """A node of this name takes that member's place by etcd's runbook, and on the list; then it gets its agent."""
+    through, new = fleet["a"], fleet.add(name)
+    destroy([old])
+    as_root(through, "member", "remove", member_id)
+    as_root(through, "member", "add", name, "--peer-urls", new.url(2380))
+    del fleet.group.entries[old.name]
+    fleet.group.publish()
+    plain = PlainEtcd(name, new.address, new.home, ("--initial-cluster-state=existing",))
+    plain.start({each: fleet[each].url(2380) for each in fleet.group.entries})
+    try:
+        as_root(new, "put", name, "has joined")
+    finally:
+        plain.end()
+    new.revive()
+    new.explains("^my etcd tells me nothing", 30)
+    return new
+
+
+@pytest.mark.long
+def test_a_frozen_member_goes_on_beside_a_quorum_that_turns_the_agents_away(new_fleet: Callable[..., Fleet]) -> None:
+    fleet = new_fleet(kind=Clear, extra={**QUICK, "etcd": {**QUICK["etcd"], **CHEAP}})
+    fleet.start()
+    a, ids = fleet["a"], {member.name: member.id for member in fleet.healthy(30)}
+    eventually(lambda: "eco-agent" in a.etcd.call("auth/user/list", {}).get("users", ()), 30, "the agents have a user")
+    guard_by_hand(a, ["user", "delete", "eco-agent"])
+    unrecorded = [replace_by_hand(fleet, fleet[old], ids[old], new) for old, new in ("bd", "ce")]
+
+    for node in unrecorded:
+        node.kill_agent(stay_down=True)  # else all would freeze, and recover
+    paused = [(node, node.pause_etcd()) for node in unrecorded]
+    a.shows("FROZEN", 60)
+    for node, pid in paused:
+        node.resume_etcd(pid)
+    as_root(unrecorded[0], "put", "meanwhile", "without a")
+    revive(unrecorded)
+
+    a.explains("^my etcd tells me nothing", 30)
+    assert "without a" in as_root(a, "get", "meanwhile")
+    assert [(one["verdict"], one["by"]) for one in fleet.charters()[1:]] == [("burns", "a")]
