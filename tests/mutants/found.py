@@ -2388,4 +2388,18 @@ FOUND = (
         "if True",
         "tests/core/test_own_snapshots.py::test_no_key_is_missed_that_only_another_clusters_snapshot_needs",
     ),
+    mutant(
+        "found: a confirmed read is hidden by a later peer's failure",
+        "eco/agent/look.py",
+        "if not trouble.because.startswith(SHUT_OUT):",
+        "if True:",
+        "tests/agent/test_agent_look.py::test_a_read_that_one_peers_etcd_confirms_is_not_hidden_by_the_failure_of_another",
+    ),
+    mutant(
+        "found: what an agent without an address has set aside is not written down",
+        "eco/agent/running.py",
+        '(MEMBER, "eco/old")',
+        "(MEMBER,)",
+        "tests/agent/test_agent_running.py::test_an_agent_without_an_address_writes_down_its_data_wherever_that_lies",
+    ),
 )
