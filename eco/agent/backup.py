@@ -371,7 +371,7 @@ class Backups:
         return await self.world.archive.save(
             stream,
             generation=view.generation,
-            cluster_id=seen.mine.cluster_id if seen else stamp.cluster_id,
+            cluster_id=_cluster_id(view),
             registry_id=stamp.registry_id,
             by=self.world.me,
             etcd_version=version,
@@ -575,7 +575,9 @@ class Backups:
         self._listed_at, self._emptied = self.world.now(), False
 
     def _newest(self, view: View) -> Snapshot | None:
-        return newest_of(self._listed.snapshots, view.generation) if self._listed is not None else None
+        """Of my own cluster: a list that was made while the registry was not known may hold another's."""
+        listed, mine = self._listed.snapshots if self._listed is not None else (), _cluster_id(view)
+        return newest_of([each for each in listed if each.cluster_id == mine], view.generation)
 
     def _checked_at(self, newest: Snapshot | None) -> float | None:
         same = self._checked is not None and newest is not None and self._checked[0] == newest.key
@@ -650,6 +652,11 @@ def _status(view: View) -> MemberStatus:
     if view.mine is None:
         raise Bug("my etcd was not seen")
     return view.mine.mine
+
+
+def _cluster_id(view: View) -> Id:
+    stamped = view.disk.stamp.cluster_id if view.disk is not None else ""
+    return view.mine.mine.cluster_id if view.mine else stamped
 
 
 def _voters(view: View) -> tuple[Id, ...]:

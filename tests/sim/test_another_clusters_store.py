@@ -145,6 +145,33 @@ def test_the_snapshots_of_a_drill_on_a_copy_of_the_store_are_not_restored_over_a
     played(stage, story, loses=True)
 
 
+def test_its_snapshots_do_not_stand_for_the_final_one_where_the_registry_was_not_seen() -> None:
+    """They reach further by their terms, and the last look, of a store that was down, cannot tell whose they are."""
+    stage, own = two_clusters()
+
+    async def story() -> None:
+        await both_serve(stage, own)
+        stage.store.objects.update(snapshots(own))
+        production, machines = stage.clusters[stage.judge.charters[1].cluster_id], [stage.machines[n] for n in "abc"]
+        stage.store.down = "503"
+        await stage.for_seconds(30)
+
+        for machine in machines:
+            machine.stop_agent()
+        await stage.until(lambda _: all(m.process is None for m in machines), WELL, "stopped", every=INSTANT)
+        await stage.for_seconds(10)
+        stage.store.recover()
+        await stage.for_seconds(60)
+        for machine in machines:
+            machine.supervised = True
+            wipe(machine)
+        await stage.until(founded(2), WELL, "recovered")
+
+        assert production.committed.writes() <= stage.clusters[stage.judge.charters[2].cluster_id].committed.writes()
+
+    played(stage, story, loses=True)
+
+
 def stored(store: Objects) -> list[str]:
     """The snapshots as an order names them, by generation and revision."""
     return sorted(key.partition("/")[2] for key in snapshots(store) if key.endswith(".zst"))
