@@ -33,6 +33,7 @@ from eco.core.model import (
     Setup,
 )
 from eco.core.sight import Known, Sight, Unknown
+from eco.core.survivors import own
 from eco.core.view import authority, view_of
 from eco.errors import Corrupt, Refused, Unavailable
 
@@ -62,6 +63,7 @@ RECENT = 5.0
 UNBROKEN = 15.0
 """Seconds within which the next is asked for, so that it stands until that is there: founding takes two looks."""
 
+_HIDDEN = "one may be newer than all that can be read: {}"
 UNLISTED = Unknown("the store's snapshots are being looked at")
 
 
@@ -251,7 +253,7 @@ class Looker:
             patience = deadline if deadline > HASTE else 0.0
         await asyncio.wait((last.question,), timeout=patience)
         answer, stocked = last.answer(writers), isinstance(registry, Known) and registry.value.manifests
-        return UNLISTED if stocked and answer == Known(ArchiveView()) else answer
+        return UNLISTED if stocked and answer == Known(ArchiveView()) else unmasked(answer, registry)
 
     def _writers(self, registry: Sight[RegistryView], peers: dict[str, Sight[Report]]) -> object:
         """How those are who could add a snapshot. Who has stopped saving, has lent, is back empty, or is said to be
@@ -386,8 +388,16 @@ async def restorable(archive: Archive) -> ArchiveView:
     one would take its place, for want of a right that a person can give, or of an upgrade."""
     view = await archive.look()
     if view.hidden:
-        raise Refused(f"one may be newer than all that can be read: {view.hidden}")
+        raise Refused(_HIDDEN.format(view.hidden))
     return view
+
+
+def unmasked(archive: Sight[ArchiveView], registry: Sight[RegistryView]) -> Sight[ArchiveView]:
+    """The same, once the registry tells whose they are: another cluster's may rank above one of ours that is unread."""
+    if isinstance(archive, Unknown) or isinstance(registry, Unknown):
+        return archive
+    hidden = own(archive.value, registry.value).hidden
+    return Unknown(_HIDDEN.format(hidden)) if hidden else archive
 
 
 def _bared(o: Observation) -> Observation:

@@ -6,7 +6,7 @@ import asyncio
 from typing import TYPE_CHECKING, TypeVar
 
 from eco.agent import address
-from eco.agent.look import answering, restorable
+from eco.agent.look import answering, restorable, unmasked
 from eco.core.model import Data, Disk, Observation, Stamp, Stopped
 from eco.core.sight import Known, Sight, Unknown
 from eco.errors import Corrupt, Refused, Unavailable
@@ -53,7 +53,7 @@ async def ask(  # noqa: PLR0913, PLR0917 -- each is asked
         registry=registered,
         peers={each.name: report for each, report in zip(listed, reports, strict=True)} | found,
         probes={each.name: probe for each, probe in zip(probed, probes, strict=True)},
-        archive=archived,
+        archive=unmasked(archived, registered),
     )
 
 

@@ -27,6 +27,7 @@ from tests.sim.stories import (
     sign_of_life,
     wipe,
 )
+from tests.sim.test_human_mistakes import says
 from tests.sim.test_other_times import put_back
 from tests.sim.test_reverts_and_more import off, on
 
@@ -168,6 +169,29 @@ def test_its_snapshots_do_not_stand_for_the_final_one_where_the_registry_was_not
         await stage.until(founded(2), WELL, "recovered")
 
         assert production.committed.writes() <= stage.clusters[stage.judge.charters[2].cluster_id].committed.writes()
+
+    played(stage, story, loses=True)
+
+
+def test_its_snapshots_do_not_hide_that_the_newest_of_ours_cannot_be_read() -> None:
+    """A newer eco has written that one, and theirs rank above it by their names."""
+    stage, own = two_clusters()
+
+    async def story() -> None:
+        await both_serve(stage, own)
+        await stage.for_seconds(70)
+        off(stage)
+        newest = max(key for key, data in snapshots(stage.store).items() if b"raw_size" in data)
+        stage.store.objects[newest] = json.dumps(json.loads(stage.store.objects[newest]) | {"version": 99}).encode()
+        stage.store.objects.update(snapshots(own))
+
+        for name in "abc":
+            stage.machines[name].volume.wipe()
+        on(stage, "abc")
+        await stage.for_seconds(2 * LONG)
+
+        assert 2 not in stage.judge.charters
+        assert f"one may be newer than all that can be read: the manifest {newest[2:]}" in says(stage.machines["a"])
 
     played(stage, story, loses=True)
 
