@@ -222,10 +222,11 @@ def as_found(o: Observation) -> Observation:
 
 
 def _with(o: Observation, order: Order | None) -> Observation:
-    """The look once the order is written, when no number is open before its own any more."""
+    """The look once the order is written, when no number is open before its own any more. The last one that is
+    burnt stands for all: a manifest may tell of any generation."""
     if order is None or isinstance(o.registry, Unknown):
         return o
-    registry, skipped = o.registry.value, range(View(o).next_number, order.number)
+    registry, skipped = o.registry.value, range(View(o).next_number, order.number)[-1:]
     burnt = (Charter(number, Verdict.BURNS, "", "", "", (), Origin.NOTHING, order.by, "", "") for number in skipped)
     written = replace(registry, charters=(*registry.charters, *burnt), orders=(*registry.orders, order))
     return replace(o, registry=Known(written))

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import tracemalloc
 from typing import TYPE_CHECKING, Any
 
 import pytest
@@ -634,3 +635,16 @@ def test_an_order_for_a_later_generation_of_another_cluster_is_for_the_number_be
 
     assert request is not None
     assert (request.number, seen.number, seen.obstacle) == (4, 4, "")
+
+
+def test_a_generation_that_no_registry_would_close_up_to_costs_the_prospect_nothing() -> None:
+    """A manifest is hostile. The registry refuses such an order, if the command gets so far."""
+    o = look((SNAPSHOT, replace(THEIRS, generation=10**6)), a=report("a"))
+
+    tracemalloc.start()
+    seen, _ = considered(o, "b", "c", snapshot="theirs", accept=True)
+    _, most = tracemalloc.get_traced_memory()
+    tracemalloc.stop()
+
+    assert seen.number == 10**6 + 1
+    assert most < 10 << 20
