@@ -401,11 +401,13 @@ def _last(source: DataSet | Snapshot, *, terms: bool = True) -> tuple[int, int, 
 
 def preceding(view: View, log: DataSet) -> tuple[Snapshot, ...] | None:
     """The last few snapshots of a log's own generation that it may go on from, and those that were lent to it, the
-    best first; None while the snapshots are not known."""
-    archive = archive_of(view)
+    best first; None while the snapshots are not known. Never another cluster's, even if it was once chosen."""
+    archive, charter = archive_of(view), view.charter_of(log.generation)
     if archive is None:
         return None
     ours = [s for s in reversed(archive.snapshots) if s.generation == log.generation and not beyond(s, log)]
+    if charter is not None and charter.verdict is Verdict.FOUNDS:
+        ours = [s for s in ours if s.cluster_id in ("", charter.cluster_id)]
     lent = {key for report in view.reports.values() for key in report.lent}
     return tuple(s for place, s in enumerate(ours) if place < SPARES or s.key in lent)
 
