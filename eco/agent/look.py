@@ -42,7 +42,7 @@ if TYPE_CHECKING:
 
     from eco.agent.world import World
     from eco.core.model import Id, Intent, Member, MemberStatus
-    from eco.ports import Archive, Peers
+    from eco.ports import Peers
 
 T = TypeVar("T")
 P = ParamSpec("P")
@@ -63,7 +63,6 @@ RECENT = 5.0
 UNBROKEN = 15.0
 """Seconds within which the next is asked for, so that it stands until that is there: founding takes two looks."""
 
-_HIDDEN = "one may be newer than all that can be read: {}"
 UNLISTED = Unknown("the store's snapshots are being looked at")
 
 
@@ -253,7 +252,7 @@ class Looker:
             patience = deadline if deadline > HASTE else 0.0
         await asyncio.wait((last.question,), timeout=patience)
         answer, stocked = last.answer(writers), isinstance(registry, Known) and registry.value.manifests
-        return UNLISTED if stocked and answer == Known(ArchiveView()) else unmasked(answer, registry)
+        return UNLISTED if stocked and answer == Known(ArchiveView()) else restorable(answer, registry)
 
     def _writers(self, registry: Sight[RegistryView], peers: dict[str, Sight[Report]]) -> object:
         """How those are who could add a snapshot. Who has stopped saving, has lent, is back empty, or is said to be
@@ -265,7 +264,7 @@ class Looker:
         return self.world.care.facts.saving, others, listed, orders
 
     async def _list(self) -> tuple[float, Sight[ArchiveView]]:
-        answer = await _sight(LISTING, restorable, self.world.archive)
+        answer = await _sight(LISTING, self.world.archive.look)
         return self.world.now(), answer
 
     def end(self) -> None:
@@ -383,21 +382,13 @@ async def answering(
     return {name: r for name, r in told.items() if not written or r.value.holding.is_something or r.value.aside}
 
 
-async def restorable(archive: Archive) -> ArchiveView:
-    """The snapshots that a recovery may choose from. Raises `Refused` while a better one may lie there unread: an older
-    one would take its place, for want of a right that a person can give, or of an upgrade."""
-    view = await archive.look()
-    if view.hidden:
-        raise Refused(_HIDDEN.format(view.hidden))
-    return view
-
-
-def unmasked(archive: Sight[ArchiveView], registry: Sight[RegistryView]) -> Sight[ArchiveView]:
-    """The same, once the registry tells whose they are: another cluster's may rank above one of ours that is unread."""
-    if isinstance(archive, Unknown) or isinstance(registry, Unknown):
+def restorable(archive: Sight[ArchiveView], registry: Sight[RegistryView]) -> Sight[ArchiveView]:
+    """The snapshots that a recovery may choose from; unknown while one may lie there unread that is better than the
+    best of our own. An older one would take its place, for want of a right that a person can give, or of an upgrade."""
+    if isinstance(archive, Unknown):
         return archive
-    hidden = own(archive.value, registry.value).hidden
-    return Unknown(_HIDDEN.format(hidden)) if hidden else archive
+    hidden = own(archive.value, registry.value if isinstance(registry, Known) else None).hidden
+    return Unknown(f"one may be newer than all that can be read: {hidden}") if hidden else archive
 
 
 def _bared(o: Observation) -> Observation:

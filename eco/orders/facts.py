@@ -6,7 +6,7 @@ import asyncio
 from typing import TYPE_CHECKING, TypeVar
 
 from eco.agent import address
-from eco.agent.look import answering, restorable, unmasked
+from eco.agent.look import answering, restorable
 from eco.core.model import Data, Disk, Observation, Stamp, Stopped
 from eco.core.sight import Known, Sight, Unknown
 from eco.errors import Corrupt, Refused, Unavailable
@@ -34,7 +34,7 @@ async def ask(  # noqa: PLR0913, PLR0917 -- each is asked
     """What the store and the agents tell."""
     registered, archived, reports = await asyncio.gather(
         sight(registry.look(), READING),
-        sight(restorable(archive), READING),
+        sight(archive.look(), READING),
         asyncio.gather(*(sight(peers.ask(each, urgent=False), PEER_DEADLINE + 1) for each in listed)),
     )
     unlisted = address.omitted(registered, group)
@@ -53,7 +53,7 @@ async def ask(  # noqa: PLR0913, PLR0917 -- each is asked
         registry=registered,
         peers={each.name: report for each, report in zip(listed, reports, strict=True)} | found,
         probes={each.name: probe for each, probe in zip(probed, probes, strict=True)},
-        archive=unmasked(archived, registered),
+        archive=restorable(archived, registered),
     )
 
 

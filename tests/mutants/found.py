@@ -208,8 +208,8 @@ FOUND = (
     mutant(
         "found: a listing that takes long is old when it is there",
         "eco/agent/look.py",
-        "answer = await _sight(LISTING, restorable, self.world.archive)\n        return self.world.now(), answer",
-        "return self.world.now(), await _sight(LISTING, restorable, self.world.archive)",
+        "answer = await _sight(LISTING, self.world.archive.look)\n        return self.world.now(), answer",
+        "return self.world.now(), await _sight(LISTING, self.world.archive.look)",
         f"{NEWEST}a_store_that_is_slow_to_list_its_snapshots_is_recovered_from",
     ),
     mutant(
@@ -2401,5 +2401,26 @@ FOUND = (
         '(MEMBER, "eco/old")',
         "(MEMBER,)",
         "tests/agent/test_agent_running.py::test_an_agent_without_an_address_writes_down_its_data_wherever_that_lies",
+    ),
+    mutant(
+        "found: foreign snapshots: one stands for the final one",
+        "eco/agent/backup.py",
+        "for each in listed if each.cluster_id == mine]",
+        "for each in listed]",
+        "tests/sim/test_another_clusters_store.py::test_its_snapshots_do_not_stand_for_the_final_one_where_the_registry_was_not_seen",
+    ),
+    mutant(
+        "found: foreign snapshots: one hides ours",
+        "eco/agent/look.py",
+        "own(archive.value, registry.value if isinstance(registry, Known) else None).hidden",
+        "archive.value.hidden",
+        "tests/sim/test_another_clusters_store.py::test_its_snapshots_do_not_hide_that_the_newest_of_ours_cannot_be_read",
+    ),
+    mutant(
+        "found: foreign snapshots: one is lent to a log",
+        "eco/core/survivors.py",
+        'if s.cluster_id in ("", charter.cluster_id)]',
+        "if s]",
+        "tests/core/test_own_snapshots.py::test_no_log_goes_on_from_another_clusters_snapshot_that_a_generation_was_founded_from",
     ),
 )
