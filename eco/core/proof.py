@@ -287,7 +287,9 @@ def _outranked(view: View, memory: Memory, side: Side) -> str:
     order = ordered(view)
     behind = [s for s in told if order and s.key == order.snapshot and any(beyond(log, s) for log in logs)]
     if order and (order.accept_data_loss or not behind):
-        return "" if side.source == order.snapshot else "I1: an operator ordered another snapshot"
+        known = side.source in {s.key for s in told}
+        unknown = "" if known else "I1: the snapshot that was ordered is not known as one of ours"
+        return unknown if side.source == order.snapshot else "I1: an operator ordered another snapshot"
     hopeless = view.o.work.hopeless if view.o.work.number == view.next_number else {}
     snapshots = [s for s in told if s.key not in hopeless]
     if not isinstance(view.o.archive, Known) and not complete(view, memory):

@@ -373,10 +373,15 @@ def ordered(view: View) -> Order | None:
 
 
 def unusable(view: View, order: Order | None) -> str:
-    """The sentence that says that an order's snapshot is corrupt or gone; "" where it is not known to be."""
+    """The sentence that says that an order's snapshot is corrupt, gone, or another cluster's while no loss is accepted;
+    "" where it is not known to be."""
     archive, hopeless = archive_of(view), _hopeless(view)
     if order is None or archive is None or order.snapshot in {s.key for s in archive.snapshots} - hopeless.keys():
         return ""
+    there = view.o.archive.value.snapshots if isinstance(view.o.archive, Known) else ()
+    if any(s.key == order.snapshot and s not in archive.snapshots for s in there):
+        way_out = "name another with `eco recover --from`, or this one with --accept-data-loss to give up all of ours"
+        return f"{order.snapshot}, which was ordered, is another cluster's: {way_out}"
     why = {**archive.condemned, **hopeless}.get(order.snapshot, "it is not in the store")
     return f"{order.snapshot}, which was ordered, cannot be restored ({why}): name another with `eco recover --from`"
 
@@ -450,14 +455,15 @@ def archive_of(view: View) -> ArchiveView | None:
 
 def own(archive: ArchiveView, registry: RegistryView | None) -> ArchiveView:
     """Without the snapshots of a cluster that was pointed at this store by mistake: their terms and indices compare
-    with none of ours. What was there before the first founding counts, and so does what a person has chosen last.
+    with none of ours. What was there before the first founding counts, and so does what a person has chosen last,
+    accepting the loss.
 
     A drill on a copy of the store has this registry's id: where a generation was founded here, its cluster decides.
     """
     founded = [c for c in registry.charters if c.verdict is Verdict.FOUNDS] if registry is not None else []
     if registry is None or not registry.registry_id or not founded:
         return archive
-    named = [order.snapshot for order in registry.orders if order.snapshot]
+    named = [order.snapshot if order.accept_data_loss else "" for order in registry.orders if order.snapshot]
     chosen = {*named[-1:], *(charter.source for charter in founded)}
     clusters, numbers = {charter.cluster_id for charter in founded}, {charter.number for charter in founded}
     first = min(numbers)

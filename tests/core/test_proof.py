@@ -501,3 +501,11 @@ def test_an_available_recovery_does_not_go_on_without_the_disk_that_would_hide_i
     policy, late = replace(POLICY, recovery_waits=False), replace(fetched, disk=Known(replace(EMPTY, volume="root")))
     assert vet(found, View(fetched), WATCHED, policy) == ""
     assert vet(found, View(late), WATCHED, policy).startswith("I4: a")
+
+
+def test_another_clusters_snapshot_is_founded_from_only_by_an_order_that_accepts_the_loss() -> None:
+    theirs = replace(SNAPSHOT, term=9, cluster_id="c9", registry_id="r9")
+    o, order = replace(fetched, archive=Known(ArchiveView((theirs,)))), replace(ORDER, snapshot=theirs.key)
+
+    assert refusal(found, booked(o, orders=(order,))).startswith("I1: the snapshot that was ordered")
+    assert refusal(found, booked(o, orders=(replace(order, accept_data_loss=True),))) == ""

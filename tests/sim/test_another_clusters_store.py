@@ -344,3 +344,30 @@ def test_its_longer_log_on_a_further_node_does_not_hold_up_a_cluster_that_was_se
         await stage.until(healthy("abc"), WELL, "well")
 
     played(stage, story, loses=True)
+
+
+@pytest.mark.parametrize("gone", ["bc", "abc"])
+def test_an_order_for_its_snapshot_is_not_carried_out_unless_it_accepts_the_loss(gone: str) -> None:
+    """The command refuses such an order; `POST /recover` writes it."""
+    stage, own = two_clusters()
+
+    async def story() -> None:
+        await both_serve(stage, own)
+        stage.store.objects.update(snapshots(own))
+        theirs = stored(own)[-1]
+
+        stage.store.down = "503"
+        for name in gone:
+            wipe(stage.machines[name])
+        await stage.for_seconds(10)
+        stage.store.recover()
+        await order(stage, 2, snapshot=theirs)
+        await stage.for_seconds(LONG)
+        assert generations(stage) == [1]
+        assert "is another cluster's" in says(stage.machines["a"])
+
+        await order(stage, 2, snapshot=theirs, accept_data_loss=True)
+        await stage.until(founded(2), WELL, "recovered")
+        assert stage.judge.charters[2].source == theirs
+
+    played(stage, story, loses=True)
