@@ -12,6 +12,7 @@ from eco.core.model import MEMBER, DataSet, Loss, Stamp
 from eco.sim.disk import Aside
 from eco.sim.stage import Provider, Stage, healthy
 from eco.sim.store import Objects
+from eco.snapshots.naming import NEWEST, manifest_key
 from tests.sim.plays import copied
 from tests.sim.stories import (
     INSTANT,
@@ -369,5 +370,46 @@ def test_an_order_for_its_snapshot_is_not_carried_out_unless_it_accepts_the_loss
         await order(stage, 2, snapshot=theirs, accept_data_loss=True)
         await stage.until(founded(2), WELL, "recovered")
         assert stage.judge.charters[2].source == theirs
+
+    played(stage, story, loses=True)
+
+
+def test_its_name_of_the_newest_stays_until_it_is_deleted() -> None:
+    """It ranks above ours: meanwhile nothing tells of a snapshot that the store's list lacks."""
+    stage, own = two_clusters()
+
+    async def story() -> None:
+        await both_serve(stage, own)
+        (pointer,) = (key for key in snapshots(own) if key.endswith(NEWEST))
+        theirs = stage.store.objects[pointer] = own.objects[pointer]
+        before = stored(stage.store)[-1]
+
+        await stage.for_seconds(70)
+        assert stored(stage.store)[-1] > before
+        assert stage.store.objects[pointer] == theirs
+
+        del stage.store.objects[pointer]
+        await stage.until(lambda _: pointer in stage.store.objects, WELL, "named anew")
+        assert json.loads(stage.store.objects[pointer])["manifest"] == manifest_key(stored(stage.store)[-1])
+
+    played(stage, story, loses=True)
+
+
+@pytest.mark.parametrize("deleted", [(".json",), (".zst",), (".json", ".zst")])
+def test_its_name_of_the_newest_holds_up_no_recovery_once_that_snapshot_is_deleted(deleted: tuple[str, ...]) -> None:
+    stage, own = two_clusters()
+
+    async def story() -> None:
+        await both_serve(stage, own)
+        ours = stored(stage.store)[-1]
+        assert stored(own)[-1] > ours
+        kept = {key: data for key, data in snapshots(own).items() if key.endswith(NEWEST) or not key.endswith(deleted)}
+        stage.store.objects.update(kept)
+
+        for name in "abc":
+            wipe(stage.machines[name])
+        await stage.until(founded(2), WELL, "recovered")
+
+        assert stage.judge.charters[2].source == ours
 
     played(stage, story, loses=True)
