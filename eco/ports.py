@@ -233,6 +233,9 @@ class Archive(Protocol):
         Manifests are read once and remembered; the original's backups are known by their names.
         """
 
+    async def locked(self, snapshot: Snapshot) -> str:
+        """Why it could not be decrypted here, "" when it could: that is better known before the day it is needed."""
+
     async def fetch(self, snapshot: Snapshot, into: Path, progress: Callable[[float], None]) -> None:
         """Download, unpack and verify it, page by page, into the new file `into`, a database without trailing hash.
 

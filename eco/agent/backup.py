@@ -21,6 +21,8 @@ from math import inf
 from typing import TYPE_CHECKING, NamedTuple
 from zlib import crc32
 
+from msgspec.structs import replace
+
 from eco.agent.receipts import Receipts
 from eco.agent.restoring import streamed
 from eco.core.agreement import doubted
@@ -569,9 +571,12 @@ class Backups:
         try:
             async with asyncio.timeout(LOOK):
                 listed = await self.world.archive.look()
+                ours = own(listed, self._last.registry) if self._last is not None else listed
+                if ours.snapshots and ours.snapshots[-1] != listed.snapshots[-1]:  # the look has tried another's key
+                    ours = replace(ours, locked=await self.world.archive.locked(ours.snapshots[-1]))
         except TimeoutError:
             raise Unavailable(f"the store did not list its snapshots within {LOOK:.0f} s") from None
-        self._listed = own(listed, self._last.registry) if self._last is not None else listed
+        self._listed = ours
         self._listed_at, self._emptied = self.world.now(), False
 
     def _newest(self, view: View) -> Snapshot | None:

@@ -111,7 +111,7 @@ class Archive:
         view = ArchiveView(tuple(good), condemned, lived, unread=unread, reading=reading, misnamed=misnamed)
         if not good:
             return replace(view, stray=self._stray(keys))
-        return replace(view, locked=await self._locked(good[-1]))
+        return replace(view, locked=await self.locked(good[-1]))
 
     def _stray(self, keys: frozenset[str]) -> str:
         """The last object that may be part of a snapshot, and belongs to no manifest that was read."""
@@ -135,14 +135,14 @@ class Archive:
             return "", {}
         return named if naming.is_manifest(named) else "", {}
 
-    async def _locked(self, best: Snapshot) -> str:
-        """Why the best one could not be decrypted here. That is better known before the day on which it is needed."""
-        if best.seal and best.key != self._opened:
+    async def locked(self, snapshot: Snapshot) -> str:
+        """As `eco.ports.Archive.locked`. The last one that was opened is not tried again."""
+        if snapshot.seal and snapshot.key != self._opened:
             try:
-                await self._opening(best, best.seal)
+                await self._opening(snapshot, snapshot.seal)
             except (Unavailable, Refused, Corrupt) as fault:
                 return str(fault)
-            self._opened = best.key
+            self._opened = snapshot.key
         return ""
 
     async def _learn(self, keys: frozenset[str]) -> None:

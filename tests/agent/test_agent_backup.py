@@ -597,6 +597,32 @@ async def test_a_node_that_lacks_the_key_says_so_before_it_is_needed(stage: Stag
     assert stage.backups.alarms() == ()
 
 
+@pytest.mark.parametrize("lacks", ["ours", "theirs"])
+async def test_only_our_own_key_is_missed_where_another_clusters_snapshot_ranks_best(
+    stage: Stage, tmp_path: Path, lacks: str
+) -> None:
+    keys = {whose: keyfile.make(tmp_path / whose, "today") for whose in ("ours", "theirs")}
+    founding = m.Charter(2, m.Verdict.FOUNDS, "n", "t", "c", (), m.Origin.NOTHING, "a", "", "")
+    stage.registry = replace(stage.registry, charters=(founding,))
+    equip(stage, KeyFiles(tmp_path / "ours"))
+    await stage.turn()
+    await Archive(stage.store, "k", KeyFiles(tmp_path / "theirs")).save(
+        streamed(database(99)),
+        generation=3,
+        cluster_id="c9",
+        registry_id="r9",
+        by="s",
+        etcd_version="3.6.14",
+        members=(),
+        progress=lambda _: None,
+    )
+
+    equip(stage, KeyFiles(tmp_path / min(keys.keys() - {lacks})))
+    await later(stage)
+
+    assert [keys["ours"].id in alarm for alarm in stage.backups.alarms()] == ([True] if lacks == "ours" else [])
+
+
 async def test_one_that_is_not_encrypted_after_one_that_is_raises_an_alarm(stage: Stage, tmp_path: Path) -> None:
     await stage.turn()
     keyfile.make(tmp_path / "key", "today")
