@@ -361,10 +361,22 @@ def loss(view: View, side: Side, restored: Restored, source: DataSet | Snapshot)
         says += f"; so may up to {unsure} of the writes before it, if another leader had replaced the end of this log"
     if is_forced(view, source):
         says += "; so may earlier ones, which the others took before this data was forced, or since"
+    if undone := _undone(view, restored, source):
+        says += f"; what generation {undone.number} went without, as it began from {undone.source}, is back"
+        says += " up to that revision"
     says += f"; {restored.dropped}" if restored.dropped else ""
     passed = _passed_over(view, archive, source) if archive else []
     says += f"; passed over, as they cannot be restored from: {', '.join(passed)}" if passed else ""
     return Loss(restored.index, restored.revision, says, until=until, seconds=seconds, unsure=unsure)
+
+
+def _undone(view: View, restored: Restored, source: DataSet | Snapshot) -> Charter | None:
+    """The last generation after the source's that began from a snapshot with less: a person may have wanted that."""
+    for charter in reversed(view.registry.charters if view.registry else ()):
+        other = charter.origin is Origin.SNAPSHOT and charter.source != reference(source)
+        if other and charter.number > source.generation and charter.loss and charter.loss.revision < restored.revision:
+            return charter
+    return None
 
 
 def _passed_over(view: View, archive: ArchiveView, source: DataSet | Snapshot) -> list[str]:

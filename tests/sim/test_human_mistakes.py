@@ -546,3 +546,30 @@ def test_beside_a_cluster_that_serves_from_another_store_no_empty_one_is_advised
         assert says(machine).endswith("in another store: give this node that one")
 
     told("abc", story)
+
+
+def test_a_loss_tells_that_what_was_given_up_is_back() -> None:
+    """The generation that went back to an old snapshot has left nothing, and the best data is from before it."""
+
+    async def story(stage: Stage) -> None:
+        await stage.for_seconds(200)
+        old, stage.judge.obeying = min(stage.snapshots), True
+        for name in "bc":
+            wipe(stage.machines[name])
+        await accept_loss(stage, old)
+        await stage.until(founded(2), WELL, "gone back", every=INSTANT)
+
+        for name in "abc":
+            wipe(stage.machines[name])
+        await stage.until(founded(3), WELL, "recovered")
+
+        back, again = stage.judge.charters[2], stage.judge.charters[3]
+        assert back.loss is not None
+        assert again.loss is not None
+        assert (back.source, again.source > old) == (old, True)
+        assert "is back" not in back.loss.says
+        assert again.loss.says.endswith(
+            f"; what generation 2 went without, as it began from {old}, is back up to that revision"
+        )
+
+    told("abc", story, snapshots_every=60, loses=True)
