@@ -21,8 +21,6 @@ from math import inf
 from typing import TYPE_CHECKING, NamedTuple
 from zlib import crc32
 
-from msgspec.structs import replace
-
 from eco.agent.receipts import Receipts
 from eco.agent.restoring import streamed
 from eco.core.agreement import doubted
@@ -134,6 +132,8 @@ class Backups:
     def __post_init__(self) -> None:
         self._after = rhythm(self.schedule, self.world.cluster)
         self._listed: ArchiveView | None = None
+        self._locked = ""
+        """Why the newest of them could not be decrypted here."""
         self._listed_at, self._whole_at = 0.0, -inf
         self._outlived: set[Id] = set()
         """Who had gone before my last snapshot: another would not tell of their removal, if that one does not."""
@@ -555,7 +555,7 @@ class Backups:
         view = self._view()
         if view is None or not self.schedule.on:
             return ()
-        told = [*([self._untidy] if self._untidy else []), *_unread(self._listed)]
+        told = [*([self._untidy] if self._untidy else []), *_unread(self._listed, self._locked)]
         if self.fails or (self._denied and self._failed_lately):
             told.append(f"snapshots fail on this node: {self._trouble}")
         if missed := self._missed():
@@ -572,8 +572,7 @@ class Backups:
             async with asyncio.timeout(LOOK):
                 listed = await self.world.archive.look()
                 ours = own(listed, self._last.registry) if self._last is not None else listed
-                if ours.snapshots and ours.snapshots[-1] != listed.snapshots[-1]:  # the look has tried another's key
-                    ours = replace(ours, locked=await self.world.archive.locked(ours.snapshots[-1]))
+                self._locked = await self.world.archive.locked(ours.snapshots[-1]) if ours.snapshots else ""
         except TimeoutError:
             raise Unavailable(f"the store did not list its snapshots within {LOOK:.0f} s") from None
         self._listed = ours
@@ -682,7 +681,7 @@ def _told(snapshot: Snapshot, seconds: float) -> str:
     return f"{snapshot.key}, revision {snapshot.revision}, {sizes}, in {seconds:.1f} s"
 
 
-def _unread(listed: ArchiveView | None) -> tuple[str, ...]:
+def _unread(listed: ArchiveView | None, locked: str) -> tuple[str, ...]:
     """Why I could not restore from the newest one: I may not read it, or lack its key; or that the node lacks the key
     that took it."""
     if listed is not None and listed.hidden:
@@ -693,7 +692,7 @@ def _unread(listed: ArchiveView | None) -> tuple[str, ...]:
     if newest.seal is None and any(snapshot.seal for snapshot in listed.snapshots):
         cause = f"does the configuration of {newest.by} lack snapshot.encryption?"
         return (f"the newest snapshot, {newest.key}, is not encrypted, and earlier ones are: {cause}",)
-    return (f"this node could not restore from the newest snapshot: {listed.locked}",) if listed.locked else ()
+    return (f"this node could not restore from the newest snapshot: {locked}",) if locked else ()
 
 
 def _late(newest: Snapshot | None, seconds: float) -> str:

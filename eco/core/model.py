@@ -330,17 +330,16 @@ class ArchiveView(Struct, frozen=True):
 
     `condemned` maps the keys of those that cannot be restored from to the reason: they were fetched and found corrupt,
     or their manifest says nothing of use. They are not among `snapshots`. `lived` is the newest generation that any
-    of them names, condemned or not: every node sees the same one. `locked` says why this node could not decrypt the
-    best one, "" when it could. `unread` are the manifests that the store refuses, or that a newer eco has written, with
-    the reason: those snapshots may be good, and are not among `snapshots` either. `reading` are the keys of those that
-    somebody reads just now, to restore or to verify them. Where there is no snapshot, `stray` names an object that
-    looks like part of one, if there is any. `misnamed` is one that is nearly named as a backup of the original's.
+    of them names, condemned or not: every node sees the same one. `unread` are the manifests that the store
+    refuses, or that a newer eco has written, with the reason: those snapshots may be good, and are not among
+    `snapshots` either. `reading` are the keys of those that somebody reads just now, to restore or to verify them.
+    Where there is no snapshot, `stray` names an object that looks like part of one, if there is any. `misnamed` is one
+    that is nearly named as a backup of the original's.
     """
 
     snapshots: tuple[Snapshot, ...] = ()
     condemned: Mapping[str, str] = field(default_factory=dict)
     lived: int = 0
-    locked: str = ""
     unread: Mapping[str, str] = field(default_factory=dict)
     reading: frozenset[str] = frozenset()
     stray: str = ""

@@ -477,7 +477,7 @@ def own(archive: ArchiveView, registry: RegistryView | None) -> ArchiveView:
     theirs = any(s.generation == archive.lived and not counts(s) for s in archive.snapshots)
     if theirs and not archive.condemned and not archive.unread:  # whose those are, nothing tells
         archive = replace(archive, lived=max((s.generation for s in kept), default=0))
-    return replace(archive, snapshots=kept, locked=archive.locked if kept[-1:] == archive.snapshots[-1:] else "")
+    return replace(archive, snapshots=kept)
 
 
 def is_foreign(source: DataSet | Snapshot | None, registry: RegistryView | None) -> bool:

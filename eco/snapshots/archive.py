@@ -109,9 +109,7 @@ class Archive:
         reading = frozenset(key for key, since in self._readers(keys).values() if self._now() - since < ORPHANED)
         condemned = {**broken, **self._condemned}
         view = ArchiveView(tuple(good), condemned, lived, unread=unread, reading=reading, misnamed=misnamed)
-        if not good:
-            return replace(view, stray=self._stray(keys))
-        return replace(view, locked=await self.locked(good[-1]))
+        return view if good else replace(view, stray=self._stray(keys))
 
     def _stray(self, keys: frozenset[str]) -> str:
         """The last object that may be part of a snapshot, and belongs to no manifest that was read."""

@@ -4,20 +4,15 @@ from __future__ import annotations
 
 from msgspec.structs import replace
 
-from eco.core.model import MEMBER, ArchiveView, Charter, DataSet, Origin, RegistryView, Snapshot, Verdict
+from eco.core.model import MEMBER, Charter, DataSet, Origin, RegistryView, Snapshot, Verdict
 from eco.core.sight import Known
-from eco.core.survivors import own, preceding
+from eco.core.survivors import preceding
 from eco.core.view import View
 from tests.core.scenes import mine, scene
 
 REGISTRY = RegistryView("r", charters=(Charter(1, Verdict.FOUNDS, "n", "t", "c1", (), Origin.NOTHING, "a", "", ""),))
 OURS = Snapshot("ours", 1, 1, generation=1, cluster_id="c1", registry_id="r")
 THEIRS = Snapshot("theirs", 1, 1, generation=1, cluster_id="c2", registry_id="r2")
-
-
-def test_no_key_is_missed_that_only_another_clusters_snapshot_needs() -> None:
-    assert own(ArchiveView((OURS, THEIRS), locked="no key"), REGISTRY).locked == ""
-    assert own(ArchiveView((THEIRS, OURS), locked="no key"), REGISTRY).locked == "no key"
 
 
 def test_no_log_goes_on_from_another_clusters_snapshot_that_a_generation_was_founded_from() -> None:

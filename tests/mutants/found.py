@@ -2383,10 +2383,10 @@ FOUND = (
     ),
     mutant(
         "found: foreign snapshots: a key is missed",
-        "eco/core/survivors.py",
-        "if kept[-1:] == archive.snapshots[-1:]",
-        "if True",
-        "tests/core/test_own_snapshots.py::test_no_key_is_missed_that_only_another_clusters_snapshot_needs",
+        "eco/agent/backup.py",
+        "archive.locked(ours.snapshots[-1])",
+        "archive.locked(listed.snapshots[-1])",
+        "tests/agent/test_agent_backup.py::test_only_our_own_key_is_missed_where_another_clusters_snapshot_ranks_best",
     ),
     mutant(
         "found: a confirmed read is hidden by a later peer's failure",
@@ -2422,5 +2422,26 @@ FOUND = (
         'if s.cluster_id in ("", charter.cluster_id)]',
         "if s]",
         "tests/core/test_own_snapshots.py::test_no_log_goes_on_from_another_clusters_snapshot_that_a_generation_was_founded_from",
+    ),
+    mutant(
+        "found: foreign snapshots: an order needs no accepted loss",
+        "eco/core/survivors.py",
+        'order.snapshot if order.accept_data_loss else ""',
+        "order.snapshot",
+        "tests/sim/test_another_clusters_store.py::test_an_order_for_its_snapshot_is_not_carried_out_unless_it_accepts_the_loss",
+    ),
+    mutant(
+        "found: foreign snapshots: the vetting takes any that is ordered",
+        "eco/core/proof.py",
+        'unknown = "" if known else',
+        'unknown = "" if True else',
+        "tests/core/test_proof.py::test_another_clusters_snapshot_is_founded_from_only_by_an_order_that_accepts_the_loss",
+    ),
+    mutant(
+        "found: what was given up comes back unsaid",
+        "eco/core/reseeding.py",
+        "if undone := _undone(view, restored, source):",
+        "if undone := None:",
+        "tests/sim/test_human_mistakes.py::test_a_loss_tells_that_what_was_given_up_is_back",
     ),
 )
