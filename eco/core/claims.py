@@ -414,12 +414,12 @@ def _earlier(view: View) -> str:
 
 
 def _rolled_back(view: View) -> str:
-    """A snapshot names its generation: one whose number the registry does not know was founded, and may live."""
+    """A generation that is named in the store, and whose number no charter has, was founded, and may live."""
     lived = generation_told(view)
     if lived < view.next_number:
         return ""
     known = view.charter.number if view.charter is not None else 0
-    told = f"the store holds a snapshot of generation {lived}, and the registry knows of {known} generations only"
+    told = f"the store holds traces of generation {lived}, and the registry knows of {known} generations only"
     back = "was it rolled back? awaiting its charters, which a member of that generation gives back"
     return f"{told}: {back}; or if none is left, eco recover --yes goes on without them"
 

@@ -253,6 +253,14 @@ class RegistryView(Struct, frozen=True):
     """Whether the manifest of a snapshot was listed with these records."""
     sighted: bool = False
     """Whether an agent has seen etcd's data while there was no charter (decision 56)."""
+    rostered: int = 0
+    """The newest generation that a roster is filed under, whether its charter is there or not."""
+
+    @property
+    def has_served(self) -> bool:
+        """Whether the records tell of a cluster, be its charter lost: a sign of life does, and so do the rosters of a
+        generation that would be founded once more, as no snapshot leads beyond it."""
+        return self.alive.counter > 0 or (not self.charters and self.rostered > self.lived)
 
 
 class Standing(Enum):

@@ -144,7 +144,7 @@ def _earlier_life(view: View, memory: Memory, policy: Policy) -> str:
     """Why an earlier charter forbids a birth. It does not when that generation died at once, and every founder is
     proven lost."""
     charter, registry = view.charter, view.registry
-    beaten = registry is not None and registry.alive.counter > 0
+    beaten = registry is not None and registry.has_served
     if beaten and registry is not None and not registry.charters and not _holders(view):
         # No order helps: the next generations would take the rosters of the earlier ones for their own.
         # Without a charter a disk that is not mounted passes for wiped: only a person can tell.

@@ -497,9 +497,12 @@ def told_registry(view: View) -> str:
 
 
 def generation_told(view: View) -> int:
-    """The newest generation that any snapshot in the store names; 0 when there is none, or they are not known."""
-    archive = archive_of(view)
-    return max([archive.lived, *(s.generation for s in archive.snapshots)]) if archive is not None else 0
+    """The newest generation that a snapshot, a roster or the sign of life names, as far as they are known; else 0. In a
+    copy of the store any of them may come before the charter."""
+    archive, registry = archive_of(view), view.registry
+    saved = [archive.lived, *(s.generation for s in archive.snapshots)] if archive is not None else []
+    recorded = [registry.rostered, registry.alive.generation] if registry is not None else []
+    return max([*saved, *recorded], default=0)
 
 
 def reference(source: DataSet | Snapshot) -> str:

@@ -188,7 +188,7 @@ def _unfounded(view: View) -> str:
         found = f"eco/old/{old.place} of {old.holder} holds data of an earlier cluster"
         back = "stop eco there, move its member/ back into the data directory and its stamp.json into eco/, start eco"
         return f"this store has no charter, and {found}: {mend}; or, to go on from that data, {back}"
-    if not holders and view.registry is not None and view.registry.alive.counter:
+    if not holders and view.registry is not None and view.registry.has_served:
         return "a cluster has lived on this store, which has lost its charters: no order helps, see what is in the way"
     if not holders and view.registry is not None and view.registry.sighted:
         return f"{SIGHTED}, and none that reports has any: see what is in the way"

@@ -203,6 +203,7 @@ class Registry:
             former=former,
             illegible=illegible,
             sighted=SIGHTING in keys,
+            rostered=max(_logs(keys), default=0),
             manifests=any(map(_MANIFEST.fullmatch, keys)),
             orders=await self._orders(keys, decided),
             authority=max(
