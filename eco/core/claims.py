@@ -262,7 +262,7 @@ def _gap(view: View, generation: int) -> str:
     illegible = view.registry.illegible if view.registry is not None else 0
     if illegible and illegible >= generation:
         return f"a roster of generation {illegible} cannot be read"
-    return "the voters were changed by hand, and no roster tells of it" if view.records_lag else ""
+    return "the voters were changed by hand, or a roster is lost" if view.records_lag else ""
 
 
 def _forced_beside(view: View) -> str:

@@ -769,12 +769,15 @@ class View:
 
     @cached_property
     def unrecorded(self) -> frozenset[Id]:
-        """The voters that a member knows of, and no roster does. A peer that cannot ask the store names them, too."""
+        """The voters that a member knows of, and no roster does. A peer that cannot ask the store names them, too, and
+        so does the sign of life: in a copy of the store it may come before the rosters."""
         voting = {v.member_id for voters in self.voter_sets for v in voters}
         ours = (r for r in self.reports.values() if r.generation == self.newest)
         told = [member for r in ours if r.off_record or r.member_id in voting for member in (*r.voters, *r.promoting)]
         mine = self._may_vote if self.off_record or self.my_id in voting else ()
-        return frozenset([*told, *mine]) - self._on_record
+        beat = self.registry.alive if self.registry is not None and self.founded_since(self.newest) else None
+        beaten = beat.reached if beat is not None and beat.generation == self.newest else ()
+        return frozenset([*told, *mine, *beaten]) - self._on_record
 
     @property
     def records_lag(self) -> bool:

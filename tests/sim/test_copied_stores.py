@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 import pytest
 
 from eco.sim.stage import healthy
-from tests.sim.stories import LONG, WELL, destroy, generations, sign_of_life, told, wipe
+from tests.sim.stories import LONG, WELL, destroy, generations, mount_late, sign_of_life, told, wipe
 from tests.sim.test_restored_stores import recover, replace_each, restore, second_generation
 
 if TYPE_CHECKING:
@@ -79,3 +79,40 @@ def test_no_empty_cluster_is_born_where_only_rosters_have_come() -> None:
         await stage.until(healthy("bcd"), WELL, "recovered")
 
     assert generations(told("abc", story, snapshots_every=20, loses=True)) == [1, 2]
+
+
+async def without_rosters(stage: Stage) -> None:
+    """By its charter a is the only voter of generation 2; the sign of life names d and e, too."""
+    await second_generation(stage)
+    await stage.for_seconds(40)
+    stage.store.objects = {key: data for key, data in stage.store.objects.items() if "/rosters/" not in key}
+
+
+def test_late_volumes_are_awaited_of_voters_whose_rosters_have_not_come() -> None:
+    async def story(stage: Stage) -> None:
+        await without_rosters(stage)
+        late = {name: mount_late(stage.machines[name]) for name in "de"}
+        wipe(stage.machines["a"])
+        await stage.for_seconds(2 * LONG)
+        assert "awaiting d and e, which may have been a voter" in stage.scene()
+
+        for name, volume in late.items():
+            stage.machines[name].mount(volume)
+
+        await stage.until(healthy("ade"), WELL, "serving again")
+
+    assert generations(told("abc", story, snapshots_every=20)) == [1, 2]
+
+
+def test_a_persons_word_gives_up_voters_whose_rosters_have_not_come() -> None:
+    async def story(stage: Stage) -> None:
+        await without_rosters(stage)
+        for machine in stage.machines.values():
+            wipe(machine)
+        await stage.for_seconds(60)
+
+        await recover(stage, "a", "d", "e")
+
+        await stage.until(healthy("ade"), WELL, "recovered")
+
+    assert generations(told("abc", story, snapshots_every=20, loses=True)) == [1, 2, 3]
