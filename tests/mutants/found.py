@@ -2444,4 +2444,25 @@ FOUND = (
         "if undone := None:",
         "tests/sim/test_human_mistakes.py::test_a_loss_tells_that_what_was_given_up_is_back",
     ),
+    mutant(
+        "found: copied store: only snapshots tell of a generation",
+        "eco/core/survivors.py",
+        "max([*saved, *recorded], default=0)",
+        "max(saved, default=0)",
+        "tests/sim/test_copied_stores.py::test_a_generation_of_which_the_charter_has_not_come_yet_is_not_founded_again",
+    ),
+    mutant(
+        "found: copied store: rosters alone tell of no life",
+        "eco/core/model.py",
+        " or (not self.charters and self.rostered > self.lived)",
+        "",
+        "tests/sim/test_copied_stores.py::test_no_empty_cluster_is_born_where_only_rosters_have_come",
+    ),
+    mutant(
+        "found: copied store: the sign of life names no voters",
+        "eco/core/view.py",
+        "[*told, *mine, *beaten]",
+        "[*told, *mine]",
+        "tests/sim/test_copied_stores.py::test_late_volumes_are_awaited_of_voters_whose_rosters_have_not_come",
+    ),
 )
