@@ -115,7 +115,7 @@ def _found(step: Found, view: View, policy: Policy) -> str:
         return "I1: the store holds snapshots"
     if not (policy.born_unasked or accepted):
         return "I4: nobody has asked for an empty cluster"
-    lived = registry.alive.counter > 0 or (
+    lived = registry.has_served or (
         view.charter is not None and (view.rosters or view.charter.origin is not Origin.NOTHING)
     )
     if lived and not accepted:

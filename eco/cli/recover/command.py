@@ -137,7 +137,7 @@ def consider(o: Observation, wish: wishes.Wish, policy: Policy) -> tuple[Prospec
 def _cautions(o: Observation, seen: Prospect, request: RecoverRequest | None, config: ConfigOption) -> Iterator[str]:
     """What a person should know before confirming anything; "" for nothing."""
     view = View(o)
-    is_blank = view.registry is not None and view.charter is None and not view.registry.alive.counter
+    is_blank = view.registry is not None and view.charter is None and not view.registry.has_served
     if not seen.blind and is_blank and (doubt := finished(_doubt(configuration(config)))):
         yield f"the store tells of no cluster, but may not be the right one: {doubt}"
     if request is not None:
