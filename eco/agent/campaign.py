@@ -29,6 +29,9 @@ if TYPE_CHECKING:
 
 TIMEOUT_NOW = 14
 """raftpb.MsgTimeoutNow. Without a term it is of whichever term the member is in."""
+YOUNG = 100
+"""Entries from which on 3.6 compacts its log in memory while it starts (`memorySnapshotCount` in
+server/etcdserver/server.go), and may die of the message. Restored data has one."""
 BINDING, PAUSE = 5.0, 0.05
 """Seconds for which the port is tried, which etcd binds first of all, and between two tries."""
 OPENING = 60.0
@@ -36,11 +39,11 @@ OPENING = 60.0
 
 
 async def campaign(binaries: Binaries, settings: EtcdSettings, disk: Disk) -> None:
-    """Have the etcd that was just started on `disk` stand for election, if nobody else votes.
+    """Have the etcd that was just started on `disk` stand for election, if nobody else votes and its log is young.
 
     Raises `Corrupt` or `Unavailable` for its certificates, and `Corrupt` for an answer that is none.
     """
-    if set(disk.peer_urls) != {disk.member_id}:
+    if set(disk.peer_urls) != {disk.member_id} or disk.last_index >= YOUNG:
         return
     url = urlsplit(settings.listen_peer_urls[0])
     headers = (("X-Etcd-Cluster-ID", disk.cluster_id), ("X-Server-Version", str(binaries.version)))

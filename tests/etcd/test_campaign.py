@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+import pytest
+
 from eco.agent.campaign import campaign
 from eco.etcd.datadir import EtcdDirectory
 from eco.etcd.flags import EtcdSettings
@@ -20,10 +22,12 @@ PATIENT = ("--heartbeat-interval=5000", "--election-timeout=50000", "--initial-e
 TOLD = "received MsgTimeoutNow"
 
 
-async def restarted(bench: Bench, size: int) -> tuple[Server, Callable[[], Awaitable[None]]]:
+async def restarted(bench: Bench, size: int, writes: int = 0) -> tuple[Server, Callable[[], Awaitable[None]]]:
     """The first member, and what tells it to stand."""
     servers = bench.cluster(size)
     async with serving(servers, bench.client):
+        for number in range(writes):
+            await bench.stored.put(servers[0], f"key/{number}")
         for server in servers:
             assert server.process is not None
             server.process.terminate()
@@ -56,8 +60,10 @@ async def test_an_only_voter_serves_without_a_time_out(each: Bench) -> None:
     assert TOLD in (each.home / "a.log").read_text()
 
 
-async def test_one_of_three_is_left_to_itself(bench: Bench) -> None:
-    server, tell = await restarted(bench, 3)
+@pytest.mark.parametrize(("size", "writes"), [(3, 0), (1, 130)], ids=["one of three", "a log that is compacted"])
+async def test_another_is_left_to_itself(bench: Bench, size: int, writes: int) -> None:
+    """3.6 dies of the message in the moment in which it compacts the log that it has just applied."""
+    server, tell = await restarted(bench, size, writes)
     log = bench.home / "a.log"
 
     async def is_open() -> bool:
