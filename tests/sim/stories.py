@@ -12,7 +12,7 @@ from eco.sim.disk import Volume
 from eco.sim.stage import Stage, healthy
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Coroutine, Iterable
+    from collections.abc import Callable, Collection, Coroutine, Iterable
 
     from eco.sim.etcd import Cluster, Entry
     from eco.sim.machine import Machine
@@ -132,6 +132,16 @@ async def leave_only(stage: Stage, names: str, *, but: str = "") -> None:
         lambda _: all(holds(machine, cluster.committed) for machine in left), WELL, "in step", every=INSTANT
     )
     destroy(stage, set(stage.machines) - {*names, *but})
+
+
+async def stop_before_the_store_is_back(stage: Stage, machines: Collection[Machine]) -> None:
+    """They stop in order; the store, which is down, is back ten seconds after their etcds have ended."""
+    for machine in machines:
+        machine.stop_agent()
+    await stage.until(lambda _: all(m.process is None for m in machines), WELL, "stopped", every=INSTANT)
+    await stage.for_seconds(10)
+    stage.store.recover()
+    await stage.for_seconds(60)
 
 
 def isolate(stage: Stage, name: str) -> None:

@@ -26,6 +26,7 @@ from tests.sim.stories import (
     order,
     played,
     sign_of_life,
+    stop_before_the_store_is_back,
     wipe,
 )
 from tests.sim.test_human_mistakes import says
@@ -158,12 +159,7 @@ def test_its_snapshots_do_not_stand_for_the_final_one_where_the_registry_was_not
         stage.store.down = "503"
         await stage.for_seconds(30)
 
-        for machine in machines:
-            machine.stop_agent()
-        await stage.until(lambda _: all(m.process is None for m in machines), WELL, "stopped", every=INSTANT)
-        await stage.for_seconds(10)
-        stage.store.recover()
-        await stage.for_seconds(60)
+        await stop_before_the_store_is_back(stage, machines)
         for machine in machines:
             machine.supervised = True
             wipe(machine)

@@ -5,7 +5,19 @@ from __future__ import annotations
 import pytest
 
 from eco.sim.stage import Stage, healthy
-from tests.sim.stories import INSTANT, LONG, WELL, destroy, followers, founded, isolate, leader, told, wipe
+from tests.sim.stories import (
+    INSTANT,
+    LONG,
+    WELL,
+    destroy,
+    followers,
+    founded,
+    isolate,
+    leader,
+    stop_before_the_store_is_back,
+    told,
+    wipe,
+)
 from tests.sim.test_reverts_and_more import off, on
 
 
@@ -14,13 +26,7 @@ def test_the_final_snapshot_outlasts_a_store_that_fails_for_some_seconds() -> No
         machines = stage.machines.values()
         await stage.for_seconds(100)
         stage.store.down = "503"
-        for machine in machines:
-            machine.stop_agent()
-        await stage.until(lambda _: all(m.process is None for m in machines), WELL, "stopped", every=INSTANT)
-        await stage.for_seconds(10)
-
-        stage.store.recover()
-        await stage.for_seconds(60)
+        await stop_before_the_store_is_back(stage, machines)
 
         for machine in machines:
             machine.lose_power()
