@@ -195,6 +195,7 @@ class Registry(Protocol):
         nonce: str,
         source: str = "",
         loss: Loss | None = None,
+        knew: Mapping[int, int] | None = None,
     ) -> Charter:
         """Create the owner object if absent, and the charter; returns the one that holds the number."""
 

@@ -184,6 +184,7 @@ class Actor(Struct, frozen=True):
             owner=group.identity,
             nonce=stamp.nonce,
             loss=step.loss,
+            knew=step.knew,
         )
         if charter.nonce != stamp.nonce:
             return f"{charter.by} has founded generation {step.number}"

@@ -167,6 +167,7 @@ class Claiming(Struct, frozen=True):
             nonce=disk.stamp.nonce,
             source=side.source,
             loss=step.loss,
+            knew=step.knew,
         )
         if (charter.nonce, charter.token) != (disk.stamp.nonce, side.token):
             return f"{charter.by} has {_did(charter)} {step.number}"

@@ -32,6 +32,8 @@ from eco.core.survivors import (
     unmounted,
     unusable,
     watch_for_originals,
+    went_on,
+    written_beside,
 )
 from eco.core.view import Evidence, View
 
@@ -87,6 +89,7 @@ def obstacle_to_source(view: View, memory: Memory, policy: Policy) -> str:
         or _unread(view, memory)
         or _unread_asides(view, memory, policy)
         or _forced_beside(view)
+        or _served_beside(view)
         or _rolled_back(view)
         or _forgotten(view, memory)
         or _ownerless(view)
@@ -274,6 +277,17 @@ def _forced_beside(view: View) -> str:
         f"the data of {listed(forced)} was forced, and it and {described(source)} may each hold what the other lacks"
     )
     return f"{either}: eco recover --yes goes on with the forced data; for the other, move the forced data away"
+
+
+def _served_beside(view: View) -> str:
+    """A higher number tells which of two histories is the later one only where the earlier one had ended."""
+    source = best(view)
+    earlier = went_on(view, source)
+    if source is None or not earlier or any(order.accept_data_loss for order in view.orders):
+        return ""
+    lacks = f"{described(source)} lacks {written_beside(view, source)}: was a drill copied into the store?"
+    keep = f"To go on with generation {earlier}, move snapshots/{source.generation:08}/ out of the store"
+    return f"{lacks} {keep}; to give that up: eco recover --accept-data-loss"
 
 
 def _is_away(view: View, former: Voter, generation: int) -> bool:

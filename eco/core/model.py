@@ -147,7 +147,8 @@ class Charter(Struct, frozen=True):
 
     `at` is wall-clock text for humans; nothing compares it. `evidence` is the sentence on which
     the claim was made. `source` names the data set or snapshot that a reseed began from, `loss` what it
-    may have lost, None when nothing was.
+    may have lost, None when nothing was. `knew` is the last raft index of earlier generations, by their numbers, that
+    its founder had heard of (decision 57).
     """
 
     number: int
@@ -162,6 +163,7 @@ class Charter(Struct, frozen=True):
     evidence: str
     source: str = ""
     loss: Loss | None = None
+    knew: Mapping[int, int] = field(default_factory=dict)
 
 
 class Order(Struct, frozen=True):

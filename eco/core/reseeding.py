@@ -56,6 +56,7 @@ from eco.core.survivors import (
     ordered,
     reference,
     unusable,
+    written_beside,
 )
 from eco.core.view import LOST, Evidence, View
 
@@ -331,7 +332,8 @@ def _founding(view: View, side: Side, restored: Restored, source: DataSet | Snap
         attached=view.attached_to(view.o.me),
     )
     because = f"{why}; founded from {described(source)}"
-    return Found(side.number, (me,), because, restored=True, loss=loss(view, side, restored, source))
+    knew = view.ends((source.generation, restored.index))
+    return Found(side.number, (me,), because, restored=True, loss=loss(view, side, restored, source), knew=knew)
 
 
 def at_most(seconds: float) -> str:
@@ -361,6 +363,8 @@ def loss(view: View, side: Side, restored: Restored, source: DataSet | Snapshot)
         says += f"; so may up to {unsure} of the writes before it, if another leader had replaced the end of this log"
     if is_forced(view, source):
         says += "; so may earlier ones, which the others took before this data was forced, or since"
+    if lacked := written_beside(view, source):
+        says += f"; so is {lacked}"
     if undone := _undone(view, restored, source):
         says += f"; what generation {undone.number} went without, as it began from {undone.source}, is back"
         says += " up to that revision"
@@ -407,7 +411,7 @@ def age(view: View, source: Snapshot) -> float | None:
         return None
     beat = view.registry.alive
     seen, taken = instant(beat.at), instant(source.taken_at)
-    if seen is None or taken is None or source.generation < beat.generation:
+    if seen is None or taken is None or source.generation < beat.generation or written_beside(view, source):
         return None
     lagged = (taken > seen or not source.voters) and view.beaten(source.generation) > source.consistent_index
     return None if lagged else max(0.0, seen - taken) + UNHEARD

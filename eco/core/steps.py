@@ -9,9 +9,11 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, TypeAlias
 
-from msgspec import Struct
+from msgspec import Struct, field
 
 if TYPE_CHECKING:
+    from collections.abc import Mapping
+
     from eco.core.model import Charter, DataSet, Id, Join, Loan, Loss, Roster, Snapshot, Voter
 
 
@@ -23,13 +25,15 @@ class Hold(Struct, frozen=True):
 
 class Found(Struct, frozen=True):
     """Create the owner object if it is absent, then claim generation `number` with `founders`: empty ones at a
-    birth, or myself with my side directory for this number, of which `loss` says what it may lack."""
+    birth, or myself with my side directory for this number, of which `loss` says what it may lack. `knew` is for the
+    charter."""
 
     number: int
     founders: tuple[Voter, ...]
     because: str
     restored: bool = False
     loss: Loss | None = None
+    knew: Mapping[int, int] = field(default_factory=dict)
 
 
 class Freeze(Struct, frozen=True):

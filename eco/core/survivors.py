@@ -355,6 +355,28 @@ def is_forced(view: View, source: DataSet | Snapshot | None) -> bool:
     return view.forced if source.holder == view.o.me else view.reports[source.holder].forced
 
 
+def went_on(view: View, source: DataSet | Snapshot | None) -> int:
+    """The generation before a snapshot's that has come further than any founder since had heard; 0 for none. It served
+    on beside its successor, which may be a drill's (decision 57). One late disk tells nothing of that: the last sign of
+    life does, or a majority of its logs."""
+    registry = view.registry
+    if not isinstance(source, Snapshot) or registry is None:
+        return 0
+    logs = [s for s in data_sets(view) if s.place == MEMBER and not s.damage]
+    for generation in sorted({registry.alive.generation, *(s.generation for s in logs)}):
+        knew = max((c.knew.get(generation, 0) for c in registry.charters if c.number <= source.generation), default=0)
+        longer = sum(s.generation == generation and s.last_index > knew for s in logs)
+        if knew and (view.beaten(generation) > knew or longer >= majority(len(registry.past.get(generation, ())))):
+            return generation
+    return 0
+
+
+def written_beside(view: View, source: DataSet | Snapshot | None) -> str:
+    """What a snapshot lacks because of that, in words; "" for nothing."""
+    earlier = went_on(view, source)
+    return f"what generation {earlier} wrote beside generation {source.generation}" if source and earlier else ""
+
+
 def is_preferred(view: View, log: DataSet) -> bool:
     """Who has forced data, and orders a recovery without naming a snapshot, has chosen that data (decision 53)."""
     return view.orders != () and is_forced(view, log)

@@ -387,11 +387,12 @@ class Registry:
         nonce: str,
         source: str = "",
         loss: Loss | None = None,
+        knew: Mapping[int, int] | None = None,
     ) -> Charter:
         """Create the owner object if it is absent, then charter `number`, and return who holds it.
 
         That may be another's charter: compare the nonce, and obey. `owner` is the provider's identity
-        or "", `source` and `loss` say what a reseed began from. Raises `Unavailable` when it cannot be
+        or "", `source`, `loss` and `knew` say what a reseed began from. Raises `Unavailable` when it cannot be
         settled (ask again with the same nonce) and `Refused` when the registry is another's or has lost
         its owner object.
         """
@@ -410,6 +411,7 @@ class Registry:
                 evidence=evidence,
                 source=source,
                 loss=loss,
+                knew=knew or {},
             )
         )
 

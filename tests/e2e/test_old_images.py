@@ -11,12 +11,13 @@ import yaml
 
 from tests.e2e.harness import Node, environment
 from tests.e2e.patience import eventually, throughout
-from tests.e2e.recovery import QUICK, destroy, power_off, revive
+from tests.e2e.recovery import QUICK, destroy, power_off, revive, snapshots, unclaimed
 from tests.e2e.test_etcd_upgrades import NEW, OLD, binary
 from tests.e2e.test_reverted_machines import BEGINS, WELL, revert, take
 
 if TYPE_CHECKING:
     from collections.abc import Callable
+    from pathlib import Path
 
     from tests.e2e.harness import Fleet
 
@@ -157,3 +158,40 @@ def test_an_etcd_that_is_too_old_to_join_is_told(new_fleet: Callable[..., Fleet]
     fleet.start("b", "c")
     fleet.healthy(WELL)
     assert len(survivor.etcd.everything("k/")) == 200
+
+
+@pytest.mark.long
+def test_a_drill_that_is_copied_back_is_not_restored_over_the_real_logs(
+    new_fleet: Callable[..., Fleet], tmp_path: Path
+) -> None:
+    """The drill runs on the same machines, while the real disks and the real store are put away."""
+    fleet = new_fleet(extra=QUICK)
+    everybody = fleet.nodes.values()
+    fleet.start()
+    fleet.healthy(BEGINS)
+    fleet.leader().ask("snapshot")
+    copy = shutil.copytree(fleet.store, tmp_path / "copy")
+    write(fleet)
+    power_off(everybody)
+    for node in everybody:
+        take(node)
+        node.wipe()
+    real = fleet.store.rename(tmp_path / "real")
+    copy.rename(fleet.store)
+    fleet.start()
+    fleet.healthy(WELL)
+    fleet.leader().ask("snapshot")
+    power_off(everybody)
+
+    shutil.copytree(fleet.store, real, dirs_exist_ok=True)
+    shutil.rmtree(fleet.store)
+    real.rename(fleet.store)
+    for node in everybody:
+        revert(node)
+    fleet.start()
+    fleet["a"].explains("move snapshots/00000002/ out of the store", WELL)
+    unclaimed(fleet, 5)
+    shutil.rmtree(snapshots(fleet)[-1].parent)
+
+    fleet.healthy(WELL)
+    assert len(fleet["a"].etcd.everything("k/")) == 200

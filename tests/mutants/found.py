@@ -2465,4 +2465,18 @@ FOUND = (
         "[*told, *mine]",
         "tests/sim/test_copied_stores.py::test_late_volumes_are_awaited_of_voters_whose_rosters_have_not_come",
     ),
+    mutant(
+        "found: drill: the sign of life tells of no generation that went on",
+        "eco/core/survivors.py",
+        "view.beaten(generation) > knew or ",
+        "",
+        "tests/sim/test_drills.py::test_its_snapshot_is_not_restored_in_the_place_of_the_real_ones",
+    ),
+    mutant(
+        "found: drill: a majority's logs tell of no generation that went on",
+        "eco/core/survivors.py",
+        "s.last_index > knew for s in logs",
+        "False for s in logs",
+        "tests/sim/test_drills.py::test_its_snapshot_is_not_restored_over_logs_that_went_on_beside_it",
+    ),
 )

@@ -148,12 +148,12 @@ def _take_back(wish: wishes.Wish, config: ConfigOption, output: Output, *, dry_r
     """It gives nothing up, so nothing has to be confirmed."""
     if wish:
         raise typer.BadParameter("an order is either given or taken back", param_hint="--withdraw")
-    number, orders = finished(_withdraw(configuration(config), dry_run=dry_run))
+    number, seen = finished(_withdraw(configuration(config), dry_run=dry_run))
     if output is Output.JSON:
-        say_json({"number": number, "orders": [plain(order) for order in orders], "withdrawn": not dry_run})
+        say_json({"number": number, "orders": [plain(order) for order in seen.orders], "withdrawn": not dry_run})
         return
-    for order in orders:
-        say(f"{picture.described(order)}.")
+    for order in seen.orders:
+        say(f"{picture.described(order, seen.replaced)}.")
     done = "would be" if dry_run else "is"
     say(f"That {done} withdrawn, and number {number} burnt: the agents go by what they can prove.")
 
@@ -212,13 +212,13 @@ async def _give(request: RecoverRequest, config: Config) -> tuple[Order, str]:
         return await ordering.give(request, config, registry)
 
 
-async def _withdraw(config: Config, *, dry_run: bool) -> tuple[int, tuple[Order, ...]]:
+async def _withdraw(config: Config, *, dry_run: bool) -> tuple[int, Prospect]:
     async with _opened(config) as (registry, snapshots):
         o = await facts.look(config, registry, snapshots)
         number = wishes.withdrawn(o)
         if not dry_run:
             await ordering.withdraw(number, config, registry)
-        return number, View(o).orders
+        return number, prospect(o, config.policy)
 
 
 def _follow(config: Config, number: int, o: Observation) -> None:

@@ -70,7 +70,8 @@ def conclusions(seen: Prospect) -> Iterator[str]:
     if seen.loss:
         yield _sentence(seen.loss)
     for order in seen.orders:
-        unwritten = f"The order would be: {_said(order, seen.replaced)}. {_vouched(order, seen.replaced)}"
+        names = _names(order, seen.replaced)
+        unwritten = f"The order would be: {_said(order, names)}. {_vouched(order, names)}"
         yield f"{described(order, seen.replaced)}." if order.seq else unwritten
     yield from _outlook(seen)
 
@@ -89,9 +90,10 @@ def _outlook(seen: Prospect) -> Iterator[str]:
         yield f"  {remedy}"
 
 
-def described(order: Order, replaced: tuple[str, ...] = ()) -> str:
+def described(order: Order, replaced: tuple[str, ...]) -> str:
     """An order that is written, in words."""
-    return f"Order {order.seq} for number {order.number}, by {order.by or '?'}: {_said(order, replaced)}"
+    said = _said(order, _names(order, replaced))
+    return f"Order {order.seq} for number {order.number}, by {order.by or '?'}: {said}"
 
 
 def caution(seen: Prospect, order: Order) -> str:
@@ -110,9 +112,9 @@ def caution(seen: Prospect, order: Order) -> str:
     return f"{ends}: keep {listed(names)} stopped until generation {order.number} serves" if names else ""
 
 
-def _said(order: Order, replaced: tuple[str, ...]) -> str:
+def _said(order: Order, names: list[str]) -> str:
     counts = "is no founder" if order.number == 1 else "counts as lost"
-    words = [f"{name} {counts} unless it reports" for name in _names(order, replaced)]
+    words = [f"{name} {counts} unless it reports" for name in names]
     words += [f"begin from {order.snapshot}"] if order.snapshot else []
     words += ["data loss is accepted"] if order.accept_data_loss else []
     return ", ".join(words) or "recover from what is left"
@@ -127,11 +129,11 @@ def _called(names: Iterable[str], replaced: tuple[str, ...]) -> list[str]:
     return [former_member(name) if name in replaced else name for name in sorted(names)]
 
 
-def _vouched(order: Order, replaced: tuple[str, ...]) -> str:
+def _vouched(order: Order, lost: list[str]) -> str:
     """What a person takes upon himself by the order that is not written yet."""
-    if not order.lost:
+    if not lost:
         return ""
-    names = listed(_names(order, replaced))
+    names = listed(lost)
     if order.number == 1:
         return f"You vouch that {names} holds no data of this cluster."
     return (

@@ -1,0 +1,141 @@
+"""A recovery is practised on a copy of the store, and all that the drill has filed is copied back into the real one.
+
+By the records the cluster has been followed by a newer generation then, of which nothing is left but snapshots.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+import pytest
+
+from eco.orders.prospect import prospect
+from eco.sim.stage import Provider, Stage, healthy
+from eco.sim.store import Objects
+from tests.sim.stories import (
+    AVAILABLE,
+    BORN,
+    LONG,
+    SEED,
+    WELL,
+    destroy,
+    founded,
+    generations,
+    leave_only,
+    order,
+    played,
+    serving,
+    wipe,
+)
+from tests.sim.test_restored_stores import looked, recover
+from tests.sim.test_reverts_and_more import off, on
+
+if TYPE_CHECKING:
+    from eco.core.policy import Policy
+    from eco.sim.etcd import Cluster
+    from tests.sim.stories import Story
+
+WAY_OUT = "move snapshots/00000002/ out of the store"
+
+
+async def drill(stage: Stage) -> dict[str, bytes]:
+    """x recovers the cluster from a copy of the store, and is destroyed. Returns what it has written there."""
+    store, before = Objects(stage.rng, lambda *_: None, stage.context), dict(stage.store.objects)
+    store.objects = dict(before)
+    machine = stage.add("x")
+    machine.store, machine.provider = store, Provider(stage, 1, gone={*"abc"})
+    stage.network.parts = {"x": 1}
+    machine.start_agent()
+    await stage.until(lambda _: any("/snapshots/00000002/" in key for key in store.objects), WELL, "the drill is done")
+    await stage.for_seconds(30)
+    destroy(stage, "x")
+    return {key: data for key, data in store.objects.items() if before.get(key) != data}
+
+
+def rehearsed(story: Story, policy: Policy | None = None) -> Stage:
+    """The stage after a story that begins with a cluster that has a snapshot."""
+    stage = Stage(SEED, "abc", snapshots_every=60.0, policy=policy)
+    stage.judge.obeying = stage.judge.unrelated = True
+
+    async def all_of_it() -> None:
+        stage.start()
+        await stage.until(healthy("abc"), BORN, "born")
+        await stage.for_seconds(70)
+        await story(stage)
+
+    return played(stage, all_of_it, loses=True)
+
+
+async def outage(stage: Stage, how: str) -> Cluster:
+    """The drill is copied back, and the real cluster, which is returned, loses its quorum."""
+    filed = await drill(stage)
+    real = serving(stage)
+    if how == "off during the copy":  # the drill's sign of life stays in the place of its own
+        off(stage)
+    stage.store.objects |= filed
+    await stage.for_seconds(40)
+    if how == "two are destroyed":
+        await leave_only(stage, "a")
+    elif how == "all are wiped":
+        for machine in stage.machines.values():
+            wipe(machine)
+    else:
+        off(stage)
+        on(stage)
+    await stage.for_seconds(LONG)
+    return real
+
+
+def take_out(stage: Stage, part: str) -> None:
+    stage.store.objects = {key: data for key, data in stage.store.objects.items() if part not in key}
+
+
+@pytest.mark.parametrize("policy", [None, AVAILABLE], ids=["safe", "available"])
+@pytest.mark.parametrize("how", ["power cut", "off during the copy", "two are destroyed"])
+def test_its_snapshot_is_not_restored_over_logs_that_went_on_beside_it(how: str, policy: Policy | None) -> None:
+    async def story(stage: Stage) -> None:
+        real = await outage(stage, how)
+        assert generations(stage) == [1]
+        assert WAY_OUT in stage.scene()
+
+        take_out(stage, "/snapshots/00000002/")
+        await stage.until(founded(3), WELL, "recovered")
+
+        assert real.committed.writes() <= stage.clusters[stage.judge.charters[3].cluster_id].committed.writes()
+
+    rehearsed(story, policy)
+
+
+def test_its_snapshot_is_not_restored_in_the_place_of_the_real_ones() -> None:
+    async def story(stage: Stage) -> None:
+        await outage(stage, "all are wiped")
+        assert generations(stage) == [1]
+
+        take_out(stage, "/snapshots/00000002/")
+        await stage.until(healthy("abc"), WELL, "recovered")
+
+        assert stage.judge.charters[3].source.startswith("snapshots/00000001/")
+
+    rehearsed(story)
+
+
+def test_who_goes_on_from_its_snapshot_has_to_accept_the_loss_and_is_told_of_it() -> None:
+    async def story(stage: Stage) -> None:
+        await outage(stage, "power cut")
+        seen = prospect(await looked(stage, "a"), stage.policy)
+        assert WAY_OUT in seen.obstacle
+        assert "what generation 1 wrote beside generation 2" in seen.loss
+
+        await recover(stage, "a")
+        await stage.for_seconds(LONG)
+        assert generations(stage) == [1]
+
+        await order(stage, 3, accept_data_loss=True)
+        await stage.until(healthy("abc"), WELL, "recovered")
+
+        loss = stage.judge.charters[3].loss
+        assert loss is not None
+        assert "what generation 1 wrote beside generation 2" in loss.says
+        assert loss.seconds is None
+
+    rehearsed(story)
