@@ -19,6 +19,7 @@ if TYPE_CHECKING:
         Beat,
         Charter,
         Disk,
+        Ends,
         Group,
         Id,
         Instance,
@@ -195,7 +196,7 @@ class Registry(Protocol):
         nonce: str,
         source: str = "",
         loss: Loss | None = None,
-        knew: Mapping[int, int] | None = None,
+        knew: Ends = (),
     ) -> Charter:
         """Create the owner object if absent, and the charter; returns the one that holds the number."""
 

@@ -285,9 +285,10 @@ def _served_beside(view: View) -> str:
     earlier = went_on(view, source)
     if source is None or not earlier or any(order.accept_data_loss for order in view.orders):
         return ""
-    lacks = f"{described(source)} lacks {written_beside(view, source)}: was a drill copied into the store?"
-    keep = f"To go on with generation {earlier}, move snapshots/{source.generation:08}/ out of the store"
-    return f"{lacks} {keep}; to give that up: eco recover --accept-data-loss"
+    lacks = f"{described(source)} lacks {written_beside(view, source)}"
+    why = "a drill was copied into the store, or disks that were given up are back"
+    keep = f"to go on with generation {earlier}, move snapshots/{source.generation:08}/ out of the store"
+    return f"{lacks} ({why}): {keep}; to give it up, eco recover --accept-data-loss"
 
 
 def _is_away(view: View, former: Voter, generation: int) -> bool:

@@ -19,6 +19,9 @@ from eco.core.sight import Sight, Unknown
 Id: TypeAlias = str
 """An etcd member or cluster id: lower-case hex without padding."""
 
+Ends: TypeAlias = tuple[tuple[int, int], ...]
+"""Generations, sorted, each with the last raft index of it that anything has told of."""
+
 
 # ---------------------------------------------------------------- provider
 
@@ -147,8 +150,8 @@ class Charter(Struct, frozen=True):
 
     `at` is wall-clock text for humans; nothing compares it. `evidence` is the sentence on which
     the claim was made. `source` names the data set or snapshot that a reseed began from, `loss` what it
-    may have lost, None when nothing was. `knew` is the last raft index of earlier generations, by their numbers, that
-    its founder had heard of (decision 57).
+    may have lost, None when nothing was. `knew` is how far its founder knew earlier generations to have come
+    (decision 57).
     """
 
     number: int
@@ -163,7 +166,7 @@ class Charter(Struct, frozen=True):
     evidence: str
     source: str = ""
     loss: Loss | None = None
-    knew: Mapping[int, int] = field(default_factory=dict)
+    knew: Ends = ()
 
 
 class Order(Struct, frozen=True):

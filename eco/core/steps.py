@@ -9,12 +9,10 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, TypeAlias
 
-from msgspec import Struct, field
+from msgspec import Struct
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping
-
-    from eco.core.model import Charter, DataSet, Id, Join, Loan, Loss, Roster, Snapshot, Voter
+    from eco.core.model import Charter, DataSet, Ends, Id, Join, Loan, Loss, Roster, Snapshot, Voter
 
 
 class Hold(Struct, frozen=True):
@@ -33,7 +31,7 @@ class Found(Struct, frozen=True):
     because: str
     restored: bool = False
     loss: Loss | None = None
-    knew: Mapping[int, int] = field(default_factory=dict)
+    knew: Ends = ()
 
 
 class Freeze(Struct, frozen=True):

@@ -362,9 +362,10 @@ def went_on(view: View, source: DataSet | Snapshot | None) -> int:
     registry = view.registry
     if not isinstance(source, Snapshot) or registry is None:
         return 0
+    known = dict(sorted(end for c in registry.charters if c.number <= source.generation for end in c.knew))
     logs = [s for s in data_sets(view) if s.place == MEMBER and not s.damage]
     for generation in sorted({registry.alive.generation, *(s.generation for s in logs)}):
-        knew = max((c.knew.get(generation, 0) for c in registry.charters if c.number <= source.generation), default=0)
+        knew = known.get(generation, 0)
         longer = sum(s.generation == generation and s.last_index > knew for s in logs)
         if knew and (view.beaten(generation) > knew or longer >= majority(len(registry.past.get(generation, ())))):
             return generation

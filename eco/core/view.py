@@ -20,6 +20,7 @@ from eco.core.model import (
     Data,
     DataSet,
     Disk,
+    Ends,
     Exit,
     Group,
     Holding,
@@ -323,13 +324,13 @@ class View:
         known = self.registry
         return known.alive.index if known is not None and known.alive.generation == generation else 0
 
-    def ends(self, *more: tuple[int, int]) -> dict[int, int]:
-        """The last raft index of each generation that the sign of life, a disk, or any of these pairs tells of."""
+    def ends(self, *more: tuple[int, int]) -> Ends:
+        """How far each generation has come, by the sign of life, the disks, and these pairs."""
         told = [*more, *((r.generation, r.last_index) for r in self.reports.values())]
         told += [(s.generation, s.last_index) for s in self.asides]
         told += [(self.generation, self.disk.last_index)] if self.disk is not None else []
         told += [(self.registry.alive.generation, self.registry.alive.index)] if self.registry is not None else []
-        return {generation: index for generation, index in sorted(told) if generation and index}
+        return tuple({generation: index for generation, index in sorted(told) if generation and index}.items())
 
     def reached(self, member: Id, generation: int) -> int:
         """The raft index that this member had applied at the leader's last sign of life; 0 when that is not known.

@@ -59,7 +59,7 @@ from eco.together import together
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Iterable, Mapping
 
-    from eco.core.model import Id, Loss
+    from eco.core.model import Ends, Id, Loss
     from eco.ports import Store
 
 __all__ = ["Registry"]
@@ -387,7 +387,7 @@ class Registry:
         nonce: str,
         source: str = "",
         loss: Loss | None = None,
-        knew: Mapping[int, int] | None = None,
+        knew: Ends = (),
     ) -> Charter:
         """Create the owner object if it is absent, then charter `number`, and return who holds it.
 
@@ -411,7 +411,7 @@ class Registry:
                 evidence=evidence,
                 source=source,
                 loss=loss,
-                knew=knew or {},
+                knew=knew,
             )
         )
 

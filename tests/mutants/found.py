@@ -1677,8 +1677,8 @@ FOUND = (
     mutant(
         "found: an empty cluster in the place of a lost one has lost nothing",
         "eco/core/seeding.py",
-        ", loss=_given_up(view, memory))",
-        ")",
+        " loss=_given_up(view, memory),",
+        "",
         "tests/sim/test_traces_of_recoveries.py::test_an_empty_cluster_in_the_place_of_a_lost_one_says_that_everything_is_lost",
     ),
     mutant(
