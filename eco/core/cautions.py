@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from eco.core import forgetting
+from eco.core import apart, forgetting
 from eco.core.claims import ORIGINAL, copied
 from eco.core.decision import CHARTER, Cautions
 from eco.core.model import MEMBER, Data, DataSet, Holding, Running
@@ -28,6 +28,7 @@ def cautioned(view: View, memory: Memory, policy: Policy) -> Cautions:
         last_learners=tuple(sorted(map(view.name_of, view.learners))) if view.quorum_seen else told.last_learners,
         offered=_offered(view, told),
         elsewhere=(view.elsewhere or told.elsewhere) if view.charter is None else (),
+        parted=apart.parted(view, memory),
         orders=_orders(view, told),
         unrecorded=view.registry is None and (_served(view) or told.unrecorded),
         rival=_rival(view, told),

@@ -10,6 +10,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from eco.core.apart import is_split
 from eco.core.model import Holding, Medium, Presence
 from eco.core.quorum import majority
 from eco.core.seeding import excused, listed, obstacle_to_birth, to_watch, unwatched_word
@@ -47,6 +48,7 @@ OTHER_DATA = "whose disk holds the data of another: put the right one back"
 NAMELESS = "whose data has lost its stamp and its log: it counts, but may not be all that this voter held"
 COPIES = "most voters have other addresses, as copies would whose originals still serve"
 ORIGINAL = "my member had another address, and still gives signs of life: this machine may be a copy of one that serves"
+SPLIT = "without end, as who is silent could found the same number in another copy of the store"
 RELAPSES, RELAPSE = 4, 600.0
 """So many generations within so many seconds are enough, where the founder's data is damaged again."""
 
@@ -105,7 +107,8 @@ def _open(view: View, memory: Memory, policy: Policy, voters: tuple[Voter, ...])
     if silent and view.orders and complete(view, memory):
         return ""
     waited = missed(view, memory)
-    if silent and not (policy.recovery_waits or view.records_lag) and len(still) < majority(len(voters)):
+    dispensable = silent and not (policy.recovery_waits or view.records_lag) and len(still) < majority(len(voters))
+    if dispensable and not is_split(view, memory):
         if waited >= policy.recovery_patience:
             return ""
         return f"awaiting {listed([*map(view.called, still)])} for {policy.recovery_patience - waited:.0f} s more"
@@ -117,7 +120,8 @@ def _open(view: View, memory: Memory, policy: Policy, voters: tuple[Voter, ...])
     lost = bare or [v.name for v in still if v.name not in here and (view.orders or overdue) and not spared]
     ask = "; or go on without: eco recover --yes" if spared else ""
     way_out = f"; {or_lost(lost[0], among=len(still))}" if lost else ask
-    return f"awaiting {listed([_supplanted(view, v) or _awaited(view, v) for v in still])}{way_out}"
+    why = f", {SPLIT}" if dispensable else ""
+    return f"awaiting {listed([_supplanted(view, v) or _awaited(view, v) for v in still])}{why}{way_out}"
 
 
 def or_lost(name: str, *, among: int) -> str:

@@ -64,6 +64,8 @@ class Cautions(Struct, frozen=True):
     """What peers have last said that they hold, since a quorum was seen to serve."""
     elsewhere: tuple[str, ...] = ()
     """The peers that were last seen to keep this cluster's records in another store, while mine has no charter."""
+    parted: tuple[str, ...] = ()
+    """The peers that were last seen to look at another copy of the store."""
     orders: dict[str, bool] = field(default_factory=dict)
     """The nonces of the orders that were last seen to be open, and whether a quorum has served since."""
     unrecorded: bool = False
@@ -155,6 +157,8 @@ class Memory(Struct, frozen=True):
     """The member as which I was last let in, and when."""
     apart_since: float | None = None
     """Since when peers have belonged to another registry than I."""
+    marks: Mapping[str, tuple[int, float]] = field(default_factory=dict)
+    """Peers: the `alive` counter that the one of us who lags has to reach, and since when."""
     slow_since: float | None = None
     """Since when my etcd has led with a slow disk."""
     let_go: frozenset[str] = frozenset()

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
 
-from eco.core import forgetting
+from eco.core import apart, forgetting
 from eco.core.cautions import cautioned
 from eco.core.claims import RELAPSES
 from eco.core.model import Running
@@ -71,6 +71,7 @@ def remember(view: View, memory: Memory, policy: Policy) -> Memory:
         slow_since=_since(memory.slow_since, view.o.now, so=is_slow(view, policy)),
         adrift_since=_since(memory.adrift_since, view.o.now, so=view.adrift),
         apart_since=_since(memory.apart_since, view.o.now, so=view.elsewhere != ()),
+        marks=apart.marks(view, memory),
         aloof=_aloof(view, memory),
         joined=_joined(view, memory),
         setup=setup,
@@ -99,6 +100,7 @@ def _awake(memory: Memory, now: float) -> Memory:
         led_since=None,
         slow_since=None,
         apart_since=None,
+        marks={},
         setup=None,
         alive=memory.alive and (memory.alive[0], now),
     )

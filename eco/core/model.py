@@ -900,6 +900,10 @@ class Report(Struct, frozen=True):
     """The peer URLs of its member, by its own etcd or data."""
     elsewhere: tuple[str, ...] = ()
     """Whom it has seen to keep this cluster's records in another store than its own, in which nothing is founded."""
+    count: tuple[int, str] | None = None
+    """The counter of the sign of life that it has just read in its store, and who wrote that."""
+    parted: tuple[str, ...] = ()
+    """Whom it has seen to look at another copy of the store."""
     stored: str = ""
     """What it has seen of a cluster in its store, while it holds no data: no empty one is born beside it."""
     ever_committed: int = 0

@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from eco.core.apart import is_split
 from eco.core.model import (
     MEMBER,
     Data,
@@ -253,7 +254,8 @@ def _in_force(view: View, memory: Memory, policy: Policy) -> str:
         unknown = all(view.evidence(v) is Evidence.UNKNOWN and v.name != view.o.me for v in free)
         silences = [view.o.now - memory.heard[v.member_id] for v in free if v.member_id in memory.heard]
         patient = not policy.recovery_waits and min([waited, *silences]) >= policy.recovery_patience
-        excused = unknown and ((patient and not view.records_lag) or (view.orders != () and complete(view, memory)))
+        recorded = not (view.records_lag or is_split(view, memory))
+        excused = unknown and ((patient and recorded) or (view.orders != () and complete(view, memory)))
         if len(free) >= majority(len(voters)) or (free and not excused):
             return f"I4: {free[0].name} may take part in a quorum"
     everyone = [v for voters in view.voter_sets for v in voters]

@@ -240,7 +240,8 @@ class Registry:
         if beat.generation:
             self._last_beat = charters, beat
         beside, last = self._last_beat
-        return replace(last, counter=beat.counter) if not beat.generation and charters and charters == beside else beat
+        recalled = not beat.generation and charters and charters == beside
+        return replace(last, counter=beat.counter, by=beat.by) if recalled else beat
 
     async def _passable(self, kind: type[R], keys: Iterable[str]) -> tuple[R, ...]:
         """Those that can be read. From a missing one nothing must follow but that somebody waits."""

@@ -15,6 +15,7 @@ from msgspec import Struct, field
 from msgspec.structs import replace
 
 from eco.core.agreement import disputed
+from eco.core.apart import count
 from eco.core.decision import Situation
 from eco.core.instants import instant
 from eco.core.model import (
@@ -303,6 +304,8 @@ def _report(o: Observation, d: Decision, holding: Holding, *, volume: str, waiti
         adrift=view.adrift,
         listed=view.wanted,
         elsewhere=told.elsewhere,
+        count=count(view),
+        parted=told.parted,
         stored="" if holding.is_something else told.stored,
         ever_committed=told.committed[1] if told.committed[0] == view.newest else 0,
         unheard=tuple(each for each in told.offered if each.holder not in view.reports),

@@ -96,6 +96,17 @@ async def test_peers_that_keep_the_records_in_another_store_are_told(
     assert "give all nodes the same eco.snapshot" in said
 
 
+async def test_peers_that_have_another_copy_of_the_store_are_told(
+    eco: Eco, tmp_path: Path, trio: list[FakeAgent]
+) -> None:
+    trio[2].document["parted"] = ["n1", "n2"]
+
+    result = await eco("doctor", "--config", configure(tmp_path, trio))
+
+    assert result.exit_code == 1
+    assert "n3 has another copy of the store than n1, n2" in " ".join(result.stdout.split())
+
+
 async def test_an_empty_store_is_not_taken_for_that_of_a_cluster_that_lived_and_nothing_is_put_into_it(
     eco: Eco, tmp_path: Path, trio: list[FakeAgent]
 ) -> None:

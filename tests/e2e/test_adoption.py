@@ -3,10 +3,12 @@
 from __future__ import annotations
 
 import json
+import shutil
 from typing import TYPE_CHECKING
 
 import pytest
 
+from eco.core.apart import OVERDUE
 from tests.e2e.patience import CROWDED, eventually, throughout
 from tests.e2e.plain import PlainEtcd, founders
 from tests.e2e.recovery import destroy, revive
@@ -108,6 +110,35 @@ def test_stores_that_are_not_shared_are_told_and_one_takes_their_place(new_fleet
     )
     eventually(lambda: all(n.status().get("alarms") == [] for n in (a, b, c)), 30, "all is well", explain=fleet.picture)
     assert (fleet.ids(), a.etcd.standing().cluster_id) == (ids, cluster)
+
+
+def test_a_node_on_a_copy_of_the_store_is_told_until_it_has_the_store(new_fleet: Callable[..., Fleet]) -> None:
+    fleet = new_fleet()
+    fleet.born()
+    stray, copy = fleet.followers()[0], fleet.directory / "copy-of-store"
+    settings = stray.config.read_text()
+
+    def counted() -> int:
+        return int((stray.status().get("count") or [0])[0])
+
+    def restart(text: str) -> None:
+        stray.stop()
+        stray.config.write_text(text)
+        stray.revive()
+        stray.serves(within=30)
+
+    eventually(counted, 30, "a sign of life", explain=fleet.picture)
+    shutil.copytree(fleet.store, copy)
+    copied = counted()
+    eventually(lambda: counted() >= copied + 3, 60, "the copy cannot catch up", explain=fleet.picture)
+    restart(settings.replace(str(fleet.store), str(copy)))
+
+    for node in fleet.nodes.values():
+        node.says("the records of this cluster in another store than this node", within=OVERDUE + 30)
+
+    restart(settings)
+    nodes = fleet.nodes.values()
+    eventually(lambda: all(n.status().get("alarms") == [] for n in nodes), 30, "all is well", explain=fleet.picture)
 
 
 def test_an_adopted_cluster_heals_like_one_of_ours(new_fleet: Callable[..., Fleet]) -> None:

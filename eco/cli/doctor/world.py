@@ -10,6 +10,7 @@ import time
 from email.utils import parsedate_to_datetime
 from typing import TYPE_CHECKING
 
+from msgspec import Struct, ValidationError, convert
 from msgspec.structs import replace
 
 from eco.cli.calling import as_the_node
@@ -187,24 +188,31 @@ async def apart(config: Config, group: Group) -> tuple[Finding, ...]:
         tls, mine = as_the_node(config), await Registry(config.store, config.cluster, config.provider.me).look()
     except EcoError:
         return ()  # told where the peers and the store are examined
-    told = await asyncio.gather(*(_registry_of(instance, tls) for instance in others))
-    strange = [each.name for each, theirs in zip(others, told, strict=True) if theirs not in ("", mine.registry_id)]
-    if not strange:
-        return ()
-    says = f"{', '.join(strange)} belong to another registry than the one that this node finds in its store"
+    told = await asyncio.gather(*(_store_of(instance, tls) for instance in others))
+    stores = {each.name: theirs for each, theirs in zip(others, told, strict=True)}
+    strange = [name for name, theirs in stores.items() if theirs.registry_id not in ("", mine.registry_id)]
+    says = [f"{', '.join(strange)} belong to another registry than the one that this node finds in its store"]
+    copies = [
+        f"{name} has another copy of the store than {', '.join(t.parted)}" for name, t in stores.items() if t.parted
+    ]
     remedy = "give all nodes the same eco.snapshot and eco.cluster, and mount it: docs/migration.md, Stores that differ"
-    return (wrong("store", says, remedy),)
+    return (wrong("store", "; ".join(says if strange else copies), remedy),) if strange or copies else ()
 
 
-async def _registry_of(instance: Instance, tls: SSLContext | None) -> str:
-    """The id that its agent tells; "" when it tells none."""
+class _Store(Struct, frozen=True):
+    """What a report tells of its node's store."""
+
+    registry_id: str = ""
+    parted: tuple[str, ...] = ()
+
+
+async def _store_of(instance: Instance, tls: SSLContext | None) -> _Store:
+    """What its agent tells; nothing where it does not answer so."""
     try:
         response = await get(instance.address, instance.status_port, "/status", deadline=PEER_DEADLINE, ssl=tls)
-        document = json.loads(response.body)
-    except (EcoError, ValueError, RecursionError):
-        return ""
-    told = document.get("registry_id") if isinstance(document, dict) else None
-    return told if isinstance(told, str) else ""
+        return convert(json.loads(response.body), _Store)
+    except (EcoError, ValueError, ValidationError, RecursionError):
+        return _Store()
 
 
 async def _peer(instance: Instance, tls: SSLContext | None) -> Finding:

@@ -200,6 +200,7 @@ _MEMORY: dict[str, Read] = {
     "adrift_since": _plain(float | None),
     "joined": _plain(tuple[str, float] | None),
     "apart_since": _plain(float | None),
+    "marks": _plain(dict[str, tuple[int, float]]),
     "slow_since": _plain(float | None),
     "let_go": _plain(frozenset[str]),
 }
