@@ -11,7 +11,8 @@ import pytest
 from eco.core.apart import OVERDUE
 from tests.e2e.patience import CROWDED, eventually, throughout
 from tests.e2e.plain import PlainEtcd, founders
-from tests.e2e.recovery import destroy, revive
+from tests.e2e.recovery import QUICK, SERVICE, STRENGTH, destroy, others, revive
+from tests.e2e.test_etcd_alarms import alarm
 from tests.e2e.test_made_certificates import SecureFleet
 
 if TYPE_CHECKING:
@@ -112,6 +113,7 @@ def test_stores_that_are_not_shared_are_told_and_one_takes_their_place(new_fleet
     assert (fleet.ids(), a.etcd.standing().cluster_id) == (ids, cluster)
 
 
+@pytest.mark.slow
 def test_a_node_on_a_copy_of_the_store_is_told_until_it_has_the_store(new_fleet: Callable[..., Fleet]) -> None:
     fleet = new_fleet()
     fleet.born()
@@ -155,6 +157,32 @@ def test_an_adopted_cluster_heals_like_one_of_ours(new_fleet: Callable[..., Flee
     fleet.healthy(within=60)
     fleet.ledger.settle()
     assert fleet.ids()[victim.name] != ids[victim.name]
+
+
+def knows_every_volume(fleet: Fleet) -> bool:
+    """Whether the last record does: only then does an empty directory prove that a voter's data is lost."""
+    records = [charter["founders"] for charter in fleet.founded()] + [roster["voters"] for roster in fleet.rosters()]
+    return records != [] and all(voter["volume"] for voter in records[-1])
+
+
+@pytest.mark.parametrize("raised", ["CORRUPT", "NOSPACE"])
+def test_a_cluster_that_is_adopted_under_an_alarm_is_recovered(new_fleet: Callable[..., Fleet], raised: str) -> None:
+    fleet = new_fleet(extra=QUICK)
+    plain = plain_in_place_of(fleet, "a", "b", "c")
+    for number in range(50):
+        fleet["a"].etcd.put(f"old/{number}", str(number))
+    alarm(fleet["a"], "ACTIVATE", fleet.ids()["b"], raised)
+    for node in plain:
+        node.end()
+    fleet.start()
+    eventually(lambda: knows_every_volume(fleet), 30, "the cluster is registered", explain=fleet.picture)
+
+    destroy(others(fleet, fleet["a"]))
+    revive(others(fleet, fleet["a"]))
+
+    eventually(lambda: len(fleet.founded()) == 2, SERVICE, "it is recovered", explain=fleet.picture)
+    fleet.healthy(STRENGTH)
+    assert len(fleet["b"].etcd.everything("old/")) == 50
 
 
 def test_no_empty_cluster_follows_a_plain_one_that_never_had_a_quorum_under_eco(
