@@ -263,9 +263,8 @@ class RegistryView(Struct, frozen=True):
 
     @property
     def has_served(self) -> bool:
-        """Whether the records tell of a cluster, be its charter lost: a sign of life does, and so do the rosters of a
-        generation that would be founded once more, as no snapshot leads beyond it."""
-        return self.alive.counter > 0 or (not self.charters and self.rostered > self.lived)
+        """Whether the records tell of a cluster, be its charter lost: a sign of life does, and so do rosters."""
+        return self.alive.counter > 0 or (not self.charters and self.rostered > 0)
 
 
 class Standing(Enum):

@@ -134,6 +134,9 @@ def freeze(view: View, because: str) -> Step | None:
     number, pledge = view.next_number, disk.stamp.pledge
     if pledge is not None and view.binds(pledge.number, view.generation):
         return None
+    if disk.stamp.registry_id and not view.at_home:
+        who = "a node whose data a charter names writes it again, or else eco recover --yes, by a snapshot"
+        return Hold(f"{because}; the store has lost cluster.json, and nothing is frozen without it: {who}")
     lost = {v.member_id for voters in view.voter_sets for v in voters if view.evidence(v) in LOST}
     if not view.spoiled:  # set back, it is lost to the newest generation, and can still be started
         lost -= {view.my_id}

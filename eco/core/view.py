@@ -181,8 +181,16 @@ class View:
     @cached_property
     def inspected(self) -> frozenset[str]:
         """Me, and the peers that tell what lies on their disks. One that cannot read its own says no more of it than a
-        silent one."""
-        return frozenset({self.o.me, *(name for name, report in self.reports.items() if report.incarnation)})
+        silent one; nor does one that misses a volume of which my records know nothing."""
+        telling = (name for name, r in self.reports.items() if r.incarnation and not self._knows_better(r))
+        return frozenset({self.o.me, *telling})
+
+    def _knows_better(self, report: Report) -> bool:
+        """Whether a peer that is on no record here has records by which its data lies on a volume that is not mounted:
+        my store is an older copy of its own. No other reason leaves a directory late that was never given a role."""
+        roleless = not (report.generation or report.member_id or report.joins or report.side)
+        named = report.name in {voter.name for voter in self.recorded.values()}
+        return report.holding is Holding.LATE and roleless and report.newest > 0 and not named
 
     @cached_property
     def asides(self) -> tuple[DataSet, ...]:

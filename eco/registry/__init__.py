@@ -264,23 +264,28 @@ class Registry:
 
     async def _charters(self, keys: frozenset[str]) -> tuple[Charter, ...]:
         charters = await self._all(Charter, (where for where in keys if _CHARTER.fullmatch(where)))
-        _check_gapless("charter", _founded(charters), (charter.number for charter in charters))
+        if hole := _hole(_founded(charters), (charter.number for charter in charters)):
+            lacking, number = hole
+            later = f"orders/ and {charter_key(number)}, and every later charter,"
+            raise _incomplete(f"has charter {number}, but lacks charter {lacking}", later)
         return charters
 
     async def _rosters(self, keys: frozenset[str], generation: int) -> tuple[Roster, ...]:
         """The generation's rosters. Between the last confirmed one and the newest none may lack."""
-        log = rf"rosters/{generation:08}/[0-9]{{8}}"
+        below = f"rosters/{generation:08}/"
+        log = rf"{below}[0-9]{{8}}"
         rosters = await self._all(Roster, (where for where in keys if re.fullmatch(rf"{log}\.json", where)))
         confirmations = await self._all(
             Confirmation, (where for where in keys if re.fullmatch(rf"{log}\.confirmed\.json", where))
         )
         confirmed = {confirmation.seq: confirmation.nonce for confirmation in confirmations}
-        _check_gapless("roster", max(confirmed, default=0), (roster.seq for roster in rosters))
-        nonces = {roster.seq: roster.nonce for roster in rosters}
+        nonces, last = {roster.seq: roster.nonce for roster in rosters}, max(confirmed, default=0)
+        if hole := _hole(last, nonces):
+            raise _incomplete(f"has roster {hole[1]}, but lacks roster {hole[0]}", below)
+        if last and last not in nonces:
+            raise _incomplete(f"lacks roster {last} of generation {generation}, which is confirmed", below)
         for seq, nonce in confirmed.items():
-            if seq not in nonces:
-                raise Unavailable(f"the registry lacks roster {seq} of generation {generation}, which is confirmed")
-            if nonces[seq] != nonce:
+            if nonces.get(seq, nonce) != nonce:
                 raise Corrupt(f"roster {seq} of generation {generation} is not the one that was confirmed")
         return tuple(replace(roster, confirmed=roster.seq in confirmed) for roster in rosters)
 
@@ -638,8 +643,15 @@ def _founded(charters: tuple[Charter, ...]) -> int:
     return max((charter.number for charter in charters if charter.verdict is Verdict.FOUNDS), default=0)
 
 
-def _check_gapless(what: str, last: int, numbers: Iterable[int]) -> None:
-    """Above the last number that settles what was before, none may lack: it might settle it anew."""
-    for expected, number in enumerate(sorted(number for number in numbers if number > last), last + 1):
-        if number != expected:
-            raise Unavailable(f"the registry has {what} {number}, but lacks {what} {expected}")
+def _hole(last: int, numbers: Iterable[int]) -> tuple[int, int] | None:
+    """The first number that lacks above the last one that settles what was before, and the next that is there. It
+    might settle it anew."""
+    above = enumerate(sorted(number for number in numbers if number > last), last + 1)
+    return next(((expected, number) for expected, number in above if number != expected), None)
+
+
+def _incomplete(what: str, beyond: str) -> Unavailable:
+    """A hole, and the ways out. Without the records `beyond` it the store is one that was rolled back, where only disks
+    that are there tell of what it has lost."""
+    otherwise = f"start every node that is left on its own disk, and then move {beyond} out of the store"
+    return Unavailable(f"the registry {what}: bring that back; or, if it is lost for good, {otherwise}")

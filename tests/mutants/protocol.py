@@ -30,8 +30,8 @@ PROTOCOL = (
     mutant(
         "a hole among the charters is looked over",
         REGISTRY,
-        '        _check_gapless("charter", _founded(charters), (charter.number for charter in charters))\n',
-        "",
+        "if hole := _hole(_founded(charters), (charter.number for charter in charters)):",
+        "if hole := None:",
         "tests/registry/test_registry_records.py::test_a_hole_that_may_hide_a_founding_is_not_looked_over",
     ),
     mutant(

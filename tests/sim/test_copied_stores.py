@@ -3,11 +3,13 @@ tells of what has not, and nobody founds in the place of that. And a copy that o
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import TYPE_CHECKING
 
 import pytest
 
 from eco.core.apart import CACHED
+from eco.errors import Unavailable
 from eco.sim.stage import healthy
 from eco.sim.store import Objects
 from tests.sim.stories import (
@@ -16,20 +18,23 @@ from tests.sim.stories import (
     WELL,
     destroy,
     followers,
+    founded,
     generations,
     isolate,
     leader,
     leave_only,
     mount_late,
+    order,
     sign_of_life,
     told,
     wipe,
 )
 from tests.sim.test_human_mistakes import reboot_with, says
-from tests.sim.test_restored_stores import recover, replace_each, restore, second_generation
+from tests.sim.test_restored_stores import recover, replace_each, replaced, restore, second_generation
 from tests.sim.test_traces_of_settings import alarms
 
 if TYPE_CHECKING:
+    from eco.sim.disk import Volume
     from eco.sim.machine import Machine
     from eco.sim.stage import Stage
 
@@ -42,6 +47,11 @@ def only(stage: Stage, part: str) -> dict[str, bytes]:
 def complete(stage: Stage, whole: dict[str, bytes]) -> None:
     """The rest of the copy comes."""
     stage.store.objects |= whole
+
+
+def take_out(stage: Stage, *parts: str) -> None:
+    """The store is without the objects that have one of these in their keys."""
+    restore(stage, {key: data for key, data in stage.store.objects.items() if not any(part in key for part in parts)})
 
 
 async def failover(stage: Stage, come: str) -> dict[str, bytes]:
@@ -98,6 +108,42 @@ def test_no_empty_cluster_is_born_where_only_rosters_have_come() -> None:
         await stage.until(healthy("bcd"), WELL, "recovered")
 
     assert generations(told("abc", story, snapshots_every=20, loses=True)) == [1, 2]
+
+
+def test_no_snapshot_is_restored_over_a_late_volume_where_rosters_have_come_and_no_charter() -> None:
+    async def story(stage: Stage) -> None:
+        await replace_each(stage, ("a", "d", "bcd"))
+        await stage.for_seconds(30)
+        whole, stage.store.objects = stage.store.objects, only(stage, "/rosters/") | only(stage, "/snapshots/")
+        late = {name: mount_late(stage.machines[name]) for name in "cd"}
+        wipe(stage.machines["b"])
+        await stage.for_seconds(LONG)
+        assert "bring charters/ back" in stage.scene()
+
+        complete(stage, whole)
+        for name, volume in late.items():
+            stage.machines[name].mount(volume)
+
+        await stage.until(healthy("bcd"), WELL, "serving again")
+
+    assert generations(told("abc", story, snapshots_every=20)) == [1]
+
+
+def test_snapshots_are_gone_on_from_once_records_that_lack_charter_and_owner_object_are_moved_away() -> None:
+    async def story(stage: Stage) -> None:
+        await failover(stage, "/snapshots/")
+        take_out(stage, "/cluster.json")
+        with pytest.raises(Unavailable, match=r"has no cluster\.json"):
+            await recover(stage, "f")
+
+        take_out(stage, "/charters/", "/rosters/", "/alive.json")
+        stage.judge.obeying = True
+
+        await stage.until(healthy("fgh"), WELL, "recovered")
+
+    stage = told("abc", story, snapshots_every=20, loses=True)
+
+    assert "snapshots/00000002/" in stage.judge.charters[3].source
 
 
 async def without_rosters(stage: Stage) -> None:
@@ -301,3 +347,120 @@ def test_a_copy_holds_no_recovery_up_where_the_others_are_lost() -> None:
         await stage.for_seconds(60)
 
     told("abc", story, policy=AVAILABLE)
+
+
+# ---------------------------------------------------------------- one node has moved to the copy
+
+
+async def moved_first(stage: Stage) -> dict[str, Volume]:
+    """d is wiped, and given a copy that is older than every voter; the volumes of e and f, returned, are late."""
+    copy = await replaced(stage)
+    await stage.for_seconds(30)
+    stage.machines["d"].store = replace(stage.store, objects=copy)
+    wipe(stage.machines["d"])
+    late = {name: mount_late(stage.machines[name]) for name in "ef"}
+    await stage.for_seconds(LONG)
+    assert "d: RESEEDING: awaiting e and f" in stage.scene()
+    return late
+
+
+def test_late_volumes_are_awaited_of_voters_that_only_their_own_store_knows() -> None:
+    async def story(stage: Stage) -> None:
+        for name, volume in (await moved_first(stage)).items():
+            stage.machines[name].mount(volume)
+        await stage.until(healthy("def"), WELL, "serving again")
+
+    assert generations(told("abc", story, snapshots_every=20)) == [1]
+
+
+def test_a_persons_word_gives_up_voters_that_only_their_own_store_knows() -> None:
+    async def story(stage: Stage) -> None:
+        await moved_first(stage)
+        stage.judge.obeying = True
+        await recover(stage, "d", "e", "f")
+        await stage.until(founded(2), WELL, "recovered")
+
+    told("abc", story, snapshots_every=20, loses=True)
+
+
+# ---------------------------------------------------------------- a hole in the numbers
+
+
+def alarms(stage: Stage, name: str) -> str:
+    agent = stage.machines[name].agent
+    assert agent is not None
+    assert agent.decision is not None
+    return "; ".join(agent.decision.alarms)
+
+
+async def burn(stage: Stage, number: int) -> None:
+    """An order is given while a quorum serves."""
+    await order(stage, number)
+    await stage.until(lambda _: number in stage.judge.charters, WELL, "burnt")
+
+
+def test_a_roster_that_is_history_is_not_missed_although_its_confirmation_is_there() -> None:
+    """No stamp holds it any more."""
+
+    async def story(stage: Stage) -> None:
+        await second_generation(stage)
+        await stage.for_seconds(20)
+        take_out(stage, "/rosters/00000002/00000001.json")
+
+        await replace_each(stage, ("d", "f", "aef"))
+
+    assert generations(told("abc", story)) == [1, 2]
+
+
+@pytest.mark.parametrize("lost", [["00000002.json"], ["00000001.", "00000002.confirmed"]])
+def test_a_hole_in_the_rosters_names_a_way_out_that_keeps_what_a_survivor_holds(lost: list[str]) -> None:
+    async def story(stage: Stage) -> None:
+        await second_generation(stage)
+        await stage.for_seconds(20)
+        await leave_only(stage, "e", but="ad")
+        for name in "ad":
+            wipe(stage.machines[name])
+        take_out(stage, *(f"/rosters/00000002/{name}" for name in lost))
+        await stage.for_seconds(LONG)
+        assert "move rosters/00000002/ out of the store" in stage.scene()
+
+        take_out(stage, "/rosters/00000002/")
+
+        await stage.until(healthy("ade"), WELL, "recovered")
+
+    assert generations(told("abc", story)) == [1, 2, 3]
+
+
+def test_a_hole_in_the_charters_names_a_way_out_that_keeps_what_a_survivor_holds() -> None:
+    async def story(stage: Stage) -> None:
+        await second_generation(stage)
+        await burn(stage, 3)
+        await leave_only(stage, "e")
+        for name in "fg":
+            stage.add(name).start_agent()
+        take_out(stage, "/charters/00000002.json")
+        await stage.for_seconds(LONG)
+        assert "move orders/ and charters/00000003.json, and every later charter, out of the store" in stage.scene()
+
+        take_out(stage, "/orders/", "/charters/00000003.json")
+        await recover(stage, "e")
+
+        await stage.until(healthy("efg"), WELL, "recovered")
+
+    assert generations(told("abc", story)) == [1, 2, 3]
+
+
+def test_a_cluster_that_serves_where_all_but_a_burnt_charter_has_expired_tells_how_it_is_registered_again() -> None:
+    async def story(stage: Stage) -> None:
+        await burn(stage, 2)
+        take_out(stage, "/cluster.json", "/greetings/", "/charters/00000001.json")
+        await stage.for_seconds(60)
+        assert "move orders/ and charters/00000002.json" in alarms(stage, "a")
+
+        take_out(stage, "/orders/", "/charters/00000002.json")
+
+        await stage.until(healthy("abc"), WELL, "registered again")
+        await leave_only(stage, "a")
+        await stage.until(healthy("a"), WELL, "recovered")
+
+    assert generations(told("abc", story)) == [1, 2]

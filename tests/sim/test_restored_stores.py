@@ -329,6 +329,20 @@ def test_an_owner_object_that_is_lost_in_an_outage_is_written_again_by_a_survivo
     assert generations(told("abc", story)) == [1, 2]
 
 
+def test_a_survivor_pledges_nothing_in_a_store_that_is_back_without_its_owner_object() -> None:
+    """The outage is no election any more at the first look that it has of the store."""
+
+    async def story(stage: Stage) -> None:
+        stage.store.down = "503 Service Unavailable"
+        await leave_only(stage, "a")
+        await stage.for_seconds(30)
+        del stage.store.objects["k/cluster.json"]
+        stage.store.recover()
+        await stage.until(healthy("a"), WELL, "recovered")
+
+    assert generations(told("abc", story)) == [1, 2]
+
+
 def test_an_owner_object_that_is_lost_with_every_disk_is_written_again_at_a_persons_word() -> None:
     async def story(stage: Stage) -> None:
         await stage.until(lambda _: bool(stage.snapshots), WELL, "backed up")
