@@ -2501,13 +2501,6 @@ FOUND = (
         "tests/sim/test_copied_stores.py::test_who_has_lost_its_disk_is_told_of_a_copy_by_its_peers",
     ),
     mutant(
-        "found: an unreadable disk has told of itself",
-        "eco/core/view.py",
-        "if r.incarnation and not self._knows_better(r)",
-        "if not self._knows_better(r)",
-        "tests/sim/test_members_off_the_record.py::test_a_learner_whose_disk_cannot_be_read_is_awaited_as_a_silent_one",
-    ),
-    mutant(
         "found: copied store: rosters alone tell of no life",
         "eco/core/model.py",
         " or (not self.charters and self.rostered > 0)",
@@ -2548,5 +2541,12 @@ FOUND = (
         " and not self._knows_better(r)",
         "",
         "tests/sim/test_copied_stores.py::test_late_volumes_are_awaited_of_voters_that_only_their_own_store_knows",
+    ),
+    mutant(
+        "found: an unreadable disk has told of itself",
+        "eco/core/view.py",
+        " if r.incarnation and not self._knows_better(r)",
+        "",
+        "tests/sim/test_members_off_the_record.py::test_a_learner_whose_disk_cannot_be_read_is_awaited_as_a_silent_one",
     ),
 )
