@@ -386,13 +386,6 @@ def test_a_persons_word_gives_up_voters_that_only_their_own_store_knows() -> Non
 # ---------------------------------------------------------------- a hole in the numbers
 
 
-def alarms(stage: Stage, name: str) -> str:
-    agent = stage.machines[name].agent
-    assert agent is not None
-    assert agent.decision is not None
-    return "; ".join(agent.decision.alarms)
-
-
 async def burn(stage: Stage, number: int) -> None:
     """An order is given while a quorum serves."""
     await order(stage, number)
@@ -455,7 +448,7 @@ def test_a_cluster_that_serves_where_all_but_a_burnt_charter_has_expired_tells_h
         await burn(stage, 2)
         take_out(stage, "/cluster.json", "/greetings/", "/charters/00000001.json")
         await stage.for_seconds(60)
-        assert "move orders/ and charters/00000002.json" in alarms(stage, "a")
+        assert "move orders/ and charters/00000002.json" in alarms(stage.machines["a"])
 
         take_out(stage, "/orders/", "/charters/00000002.json")
 
