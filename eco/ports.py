@@ -19,10 +19,10 @@ if TYPE_CHECKING:
         Beat,
         Charter,
         Disk,
-        Ends,
         Group,
         Id,
         Instance,
+        Knowledge,
         Loss,
         Member,
         MemberStatus,
@@ -196,7 +196,7 @@ class Registry(Protocol):
         nonce: str,
         source: str = "",
         loss: Loss | None = None,
-        knew: Ends = (),
+        knew: Knowledge | None = None,
     ) -> Charter:
         """Create the owner object if absent, and the charter; returns the one that holds the number."""
 

@@ -408,12 +408,14 @@ class Backups:
             log.warning("%s", self._untidy, extra={"event": "snapshot.untidy"})
 
     def _expired(self) -> tuple[Snapshot, ...]:
-        """By the last look; none while the registry is not known, which may name what is restored from."""
+        """By the last look; none while the registry is not known, which may name what is restored from. Those of a
+        later generation than mine are not mine to judge, and would pass for my newest."""
         view = self._last
         if self._listed is None or view is None or view.registry is None:
             return ()
+        mine = [snapshot for snapshot in self._listed.snapshots if snapshot.generation <= view.generation]
         reading = restored_from(view) | self._listed.reading
-        return expired(self._listed.snapshots, self.retention, self._now(), reading)
+        return expired(mine, self.retention, self._now(), reading)
 
     # ------------------------------------------------------------ the last one
 

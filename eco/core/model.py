@@ -19,9 +19,6 @@ from eco.core.sight import Sight, Unknown
 Id: TypeAlias = str
 """An etcd member or cluster id: lower-case hex without padding."""
 
-Ends: TypeAlias = tuple[tuple[int, int], ...]
-"""Generations, sorted, each with the last raft index of it that anything has told of."""
-
 
 # ---------------------------------------------------------------- provider
 
@@ -145,13 +142,20 @@ class Loss(Struct, frozen=True):
     unsure: int = 0
 
 
+class Knowledge(Struct, frozen=True):
+    """What a founder knew of the earlier generations (decision 57): the counter of the last sign of life, and their
+    numbers, sorted, each with the last raft index of the data that was at hand."""
+
+    alive: int
+    ends: tuple[tuple[int, int], ...]
+
+
 class Charter(Struct, frozen=True):
     """The immutable record that founds a generation or burns its number.
 
     `at` is wall-clock text for humans; nothing compares it. `evidence` is the sentence on which
     the claim was made. `source` names the data set or snapshot that a reseed began from, `loss` what it
-    may have lost, None when nothing was. `knew` is how far its founder knew earlier generations to have come
-    (decision 57).
+    may have lost, None when nothing was. `knew` is None where a cluster that served was registered.
     """
 
     number: int
@@ -166,7 +170,7 @@ class Charter(Struct, frozen=True):
     evidence: str
     source: str = ""
     loss: Loss | None = None
-    knew: Ends = ()
+    knew: Knowledge | None = None
 
 
 class Order(Struct, frozen=True):

@@ -335,7 +335,7 @@ def _founding(view: View, side: Side, restored: Restored, source: DataSet | Snap
         attached=view.attached_to(view.o.me),
     )
     because = f"{why}; founded from {described(source)}"
-    knew = view.ends((source.generation, restored.index))
+    knew = view.knowledge((source.generation, restored.index))
     return Found(side.number, (me,), because, restored=True, loss=loss(view, side, restored, source), knew=knew)
 
 

@@ -40,7 +40,7 @@ def birth(view: View, memory: Memory, policy: Policy) -> Step:
     what = "the cluster" if number == 1 else f"generation {number}, as nothing is left of the earlier one"
     several = f"{names(founders)} are all empty and see the same registry"
     because = f"{several if len(founders) > 1 else f'{first} is empty, and alone'}: found {what}"
-    return Found(number, voters, because, loss=_given_up(view, memory), knew=view.ends())
+    return Found(number, voters, because, loss=_given_up(view, memory), knew=view.knowledge())
 
 
 def _given_up(view: View, memory: Memory) -> Loss | None:

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, TypeAlias
 from msgspec import Struct
 
 if TYPE_CHECKING:
-    from eco.core.model import Charter, DataSet, Ends, Id, Join, Loan, Loss, Roster, Snapshot, Voter
+    from eco.core.model import Charter, DataSet, Id, Join, Knowledge, Loan, Loss, Roster, Snapshot, Voter
 
 
 class Hold(Struct, frozen=True):
@@ -31,7 +31,7 @@ class Found(Struct, frozen=True):
     because: str
     restored: bool = False
     loss: Loss | None = None
-    knew: Ends = ()
+    knew: Knowledge | None = None
 
 
 class Freeze(Struct, frozen=True):

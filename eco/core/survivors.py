@@ -356,18 +356,22 @@ def is_forced(view: View, source: DataSet | Snapshot | None) -> bool:
 
 
 def went_on(view: View, source: DataSet | Snapshot | None) -> int:
-    """The generation before a snapshot's that has come further than any founder since had heard; 0 for none. It served
-    on beside its successor, which may be a drill's (decision 57). One late disk tells nothing of that: the last sign of
-    life does, or a majority of its logs."""
+    """The generation before a snapshot's that has served on beside its successor, which may be a drill's; 0 for none
+    (decision 57). One late disk tells nothing of that, nor does one sign of life that was under way: a second one does,
+    or a majority's logs with more than any founder since had at hand."""
     registry = view.registry
     if not isinstance(source, Snapshot) or registry is None:
         return 0
-    known = dict(sorted(end for c in registry.charters if c.number <= source.generation for end in c.knew))
-    logs = [s for s in data_sets(view) if s.place == MEMBER and not s.damage]
-    for generation in sorted({registry.alive.generation, *(s.generation for s in logs)}):
-        knew = known.get(generation, 0)
-        longer = sum(s.generation == generation and s.last_index > knew for s in logs)
-        if knew and (view.beaten(generation) > knew or longer >= majority(len(registry.past.get(generation, ())))):
+    founded = [c for c in registry.charters if c.verdict is Verdict.FOUNDS and c.number <= source.generation]
+    logs, beat = [s for s in data_sets(view) if s.place == MEMBER and not s.damage], registry.alive
+    for at, generation in enumerate(c.number for c in founded[:-1]):
+        if founded[at + 1].knew is None:
+            continue
+        knew = [c.knew for c in founded[at + 1 :] if c.knew is not None]
+        beats = beat.generation == generation and beat.counter > max(k.alive for k in knew) + 1
+        end = max(dict(k.ends).get(generation, 0) for k in knew)
+        longer = sum(s.generation == generation and s.last_index > end for s in logs)
+        if beats or longer >= majority(len(registry.past.get(generation, ()))):
             return generation
     return 0
 

@@ -20,12 +20,12 @@ from eco.core.model import (
     Data,
     DataSet,
     Disk,
-    Ends,
     Exit,
     Group,
     Holding,
     Id,
     Instance,
+    Knowledge,
     Medium,
     Member,
     MemberStatus,
@@ -332,13 +332,13 @@ class View:
         known = self.registry
         return known.alive.index if known is not None and known.alive.generation == generation else 0
 
-    def ends(self, *more: tuple[int, int]) -> Ends:
-        """How far each generation has come, by the sign of life, the disks, and these pairs."""
+    def knowledge(self, *more: tuple[int, int]) -> Knowledge:
+        """For a charter: of the sign of life, the disks, and these further pairs of generation and raft index."""
         told = [*more, *((r.generation, r.last_index) for r in self.reports.values())]
         told += [(s.generation, s.last_index) for s in self.asides]
         told += [(self.generation, self.disk.last_index)] if self.disk is not None else []
-        told += [(self.registry.alive.generation, self.registry.alive.index)] if self.registry is not None else []
-        return tuple({generation: index for generation, index in sorted(told) if generation and index}.items())
+        ends = {generation: index for generation, index in sorted(told) if generation and index}
+        return Knowledge(self.registry.alive.counter if self.registry is not None else 0, tuple(ends.items()))
 
     def reached(self, member: Id, generation: int) -> int:
         """The raft index that this member had applied at the leader's last sign of life; 0 when that is not known.

@@ -59,7 +59,7 @@ from eco.together import together
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Iterable, Mapping
 
-    from eco.core.model import Ends, Id, Loss
+    from eco.core.model import Id, Knowledge, Loss
     from eco.ports import Store
 
 __all__ = ["Registry"]
@@ -393,7 +393,7 @@ class Registry:
         nonce: str,
         source: str = "",
         loss: Loss | None = None,
-        knew: Ends = (),
+        knew: Knowledge | None = None,
     ) -> Charter:
         """Create the owner object if it is absent, then charter `number`, and return who holds it.
 

@@ -733,6 +733,26 @@ async def test_what_the_newest_generation_was_restored_from_is_kept(site: Site) 
     assert source.key in {snapshot.key for snapshot in (await stage.archive.look()).snapshots}
 
 
+async def test_those_of_a_later_generation_neither_crowd_out_the_own_nor_are_deleted(site: Site) -> None:
+    """They may be a drill's, or those of the cluster that has followed this one."""
+    stage = Stage(site, keep=Retention(ttl=0, keep=1, daily=1))
+    for index in (7, 8):
+        await stage.archive.save(
+            streamed(database(index)),
+            generation=3,
+            cluster_id="c3",
+            registry_id="r",
+            by="x",
+            etcd_version="",
+            members=("x",),
+            progress=lambda _: None,
+        )
+
+    await stage.turn()
+
+    assert await stage.taken() == [41, 7, 8]
+
+
 async def test_a_snapshot_that_a_person_restores_just_now_is_not_deleted(site: Site) -> None:
     stage = Stage(site, keep=Retention(ttl=HOUR, keep=1))
     await stage.turn()

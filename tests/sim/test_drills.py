@@ -10,11 +10,13 @@ from typing import TYPE_CHECKING
 import pytest
 
 from eco.orders.prospect import prospect
+from eco.sim import etcd
 from eco.sim.stage import Provider, Stage, healthy
 from eco.sim.store import Objects
 from tests.sim.stories import (
     AVAILABLE,
     BORN,
+    INSTANT,
     LONG,
     SEED,
     WELL,
@@ -25,8 +27,10 @@ from tests.sim.stories import (
     order,
     played,
     serving,
+    sign_of_life,
     wipe,
 )
+from tests.sim.test_data_that_is_put_right import rescued
 from tests.sim.test_restored_stores import looked, recover
 from tests.sim.test_reverts_and_more import off, on
 
@@ -66,6 +70,11 @@ def rehearsed(story: Story, policy: Policy | None = None) -> Stage:
     return played(stage, all_of_it, loses=True)
 
 
+def wipe_all(stage: Stage) -> None:
+    for machine in stage.machines.values():
+        wipe(machine)
+
+
 async def outage(stage: Stage, how: str) -> Cluster:
     """The drill is copied back, and the real cluster, which is returned, loses its quorum."""
     filed = await drill(stage)
@@ -77,8 +86,7 @@ async def outage(stage: Stage, how: str) -> Cluster:
     if how == "two are destroyed":
         await leave_only(stage, "a")
     elif how == "all are wiped":
-        for machine in stage.machines.values():
-            wipe(machine)
+        wipe_all(stage)
     else:
         off(stage)
         on(stage)
@@ -137,5 +145,60 @@ def test_who_goes_on_from_its_snapshot_has_to_accept_the_loss_and_is_told_of_it(
         assert loss is not None
         assert "what generation 1 wrote beside generation 2" in loss.says
         assert loss.seconds is None
+
+    rehearsed(story)
+
+
+@pytest.mark.parametrize("how", ["off during the copy", "two are destroyed"])
+def test_nor_where_nothing_was_written_since_it_began(how: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    """The drill has heard of every write, and its snapshot lacks the last ones all the same."""
+
+    async def story(stage: Stage) -> None:
+        monkeypatch.setattr(etcd, "WRITES", 0.0)
+        await stage.for_seconds(15)
+
+        await outage(stage, how)
+
+        assert generations(stage) == [1]
+        assert WAY_OUT in stage.scene()
+
+    rehearsed(story)
+
+
+def test_a_sign_of_life_that_lands_late_tells_of_no_second_history() -> None:
+    async def story(stage: Stage) -> None:
+        before, counter = dict(stage.store.objects), sign_of_life(stage)["counter"]
+        await stage.until(lambda _: sign_of_life(stage)["counter"] > counter, WELL, "beaten", every=INSTANT)
+        late = {key: data for key, data in stage.store.objects.items() if key.endswith("alive.json")}
+        stage.store.objects |= {key: before[key] for key in late}
+        wipe_all(stage)
+        await stage.until(lambda _: any("/snapshots/00000002/" in key for key in stage.store.objects), WELL, "saved")
+        await stage.for_seconds(30)
+
+        wipe_all(stage)
+        stage.store.objects |= late
+
+        await stage.until(founded(3), WELL, "recovered")
+
+    rehearsed(story)
+
+
+def test_a_generation_does_not_go_on_beside_itself() -> None:
+    """Its founder had data of an earlier cluster in `eco/old/`, whose generation had the same number."""
+
+    async def story(stage: Stage) -> None:
+        old = rescued(stage.machines["a"])
+        off(stage)
+        stage.store.objects = {}
+        wipe_all(stage)
+        stage.machines["a"].volume.asides["rescued"] = old
+        await stage.for_seconds(30)
+        await order(stage, 1, accept_data_loss=True)
+        await stage.until(healthy("abc"), WELL, "born anew")
+        await stage.for_seconds(LONG)
+
+        wipe_all(stage)
+
+        await stage.until(founded(2), WELL, "recovered")
 
     rehearsed(story)
