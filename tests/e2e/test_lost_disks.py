@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+import json
 from typing import TYPE_CHECKING
 
+from eco import clock
 from tests.e2e.patience import eventually
 from tests.e2e.recovery import STRENGTH, replaced
 from tests.e2e.test_new_settings import ELECTION
@@ -16,6 +18,8 @@ if TYPE_CHECKING:
 
 NOTICED = 5.0
 """Seconds within which it is told."""
+PURGE = 30.0
+"""Seconds between etcd's looks for old files, from its start on (`purgeFileInterval` in etcdserver/server.go)."""
 
 
 def test_a_wiped_follower_joins_as_a_new_member_row15(trio: Fleet) -> None:
@@ -62,9 +66,16 @@ def test_data_deleted_under_a_running_member_is_replaced_after_its_death_row15(t
     replaced(trio, node, ids)
 
 
+def is_between_purges(node: Node) -> bool:
+    """etcd dies of a look for old files that comes before its agent has made their directories again."""
+    age = clock.now() - float(json.loads((node.data / "eco" / "etcd.pid").read_text())["since"])
+    return 3 < age % PURGE < PURGE - 3
+
+
 def test_data_deleted_under_every_running_etcd_is_told_and_comes_back_without_a_gap_row15(trio: Fleet) -> None:
     """Each of them holds everything until it dies, and all die at nearly the same write."""
     ids, founded, since = trio.ids(), trio.founded(), trio.ledger.flowing()
+    eventually(lambda: all(map(is_between_purges, trio.nodes.values())), PURGE, "no etcd is about to look")
 
     for node in trio.nodes.values():
         node.wipe()

@@ -10,7 +10,7 @@ import time
 import tracemalloc
 from contextlib import asynccontextmanager, suppress
 from functools import cache
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, TypeVar
 
 import grpc.aio
 import pytest
@@ -43,10 +43,13 @@ from tests.etcd.bbolt import (
 from tests.etcd.servers import SERVING, Server, founders, output, serving, until
 
 if TYPE_CHECKING:
-    from collections.abc import AsyncIterator, Iterable
+    from collections.abc import AsyncIterator, Awaitable, Callable, Iterable
     from pathlib import Path
 
     from tests.support import Addresses
+
+    T = TypeVar("T")
+    R = TypeVar("R")
 
 
 SLOW = 10.0
@@ -759,13 +762,21 @@ async def test_a_member_list_that_outgrew_the_root_page_is_read(lone: Server, bi
     assert sorted(told.members[0].client_urls) == long
 
 
+async def changed(call: Callable[[T], Awaitable[R]], request: T) -> R:
+    """Asked once more where no answer comes: etcd 3.5 answers a change of members before raft knows that it is applied,
+    and raft drops the next one in that moment without a word."""
+    with suppress(TimeoutError):
+        return await asyncio.wait_for(call(request), SERVING)
+    return await asyncio.wait_for(call(request), SERVING)
+
+
 async def test_hundreds_of_removed_members_are_read(lone: Server, binaries: install.Binaries) -> None:
     """From the 26th on their bucket has a page of its own, and later a branch."""
     async with hand(lone, binaries) as etcd:
         for count in range(1, 301):
             request = messages.MemberAddRequest(peerURLs=[f"http://127.0.0.1:{count}"], isLearner=True)
-            added = await etcd.members.MemberAdd(request)
-            await etcd.members.MemberRemove(messages.MemberRemoveRequest(ID=added.member.ID))
+            added = await changed(etcd.members.MemberAdd, request)
+            await changed(etcd.members.MemberRemove, messages.MemberRemoveRequest(ID=added.member.ID))
             if count in {30, 300}:
                 told = agreed(await etcd.saved(lone.directory.parent / "snapshot"), lone.directory.parent / "db")
 
