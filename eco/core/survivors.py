@@ -364,8 +364,9 @@ def went_on(view: View, source: DataSet | Snapshot | None) -> int:
         return 0
     founded = [c for c in registry.charters if c.verdict is Verdict.FOUNDS and c.number <= source.generation]
     logs, beat = [s for s in data_sets(view) if s.place == MEMBER and not s.damage], registry.alive
+    heard_of = {beat.generation, *(s.generation for s in logs)}
     for at, generation in enumerate(c.number for c in founded[:-1]):
-        if founded[at + 1].knew is None:
+        if generation not in heard_of or founded[at + 1].knew is None:
             continue
         knew = [c.knew for c in founded[at + 1 :] if c.knew is not None]
         beats = beat.generation == generation and beat.counter > max(k.alive for k in knew) + 1

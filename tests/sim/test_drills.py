@@ -30,6 +30,7 @@ from tests.sim.stories import (
     sign_of_life,
     wipe,
 )
+from tests.sim.test_copied_stores import take_out
 from tests.sim.test_data_that_is_put_right import rescued
 from tests.sim.test_restored_stores import looked, recover
 from tests.sim.test_reverts_and_more import off, on
@@ -92,10 +93,6 @@ async def outage(stage: Stage, how: str) -> Cluster:
         on(stage)
     await stage.for_seconds(LONG)
     return real
-
-
-def take_out(stage: Stage, part: str) -> None:
-    stage.store.objects = {key: data for key, data in stage.store.objects.items() if part not in key}
 
 
 @pytest.mark.parametrize("policy", [None, AVAILABLE], ids=["safe", "available"])
