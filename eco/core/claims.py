@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING
 from eco.core.apart import is_split
 from eco.core.model import Holding, Medium, Presence
 from eco.core.quorum import majority
-from eco.core.seeding import excused, listed, obstacle_to_birth, to_watch, unwatched_word
+from eco.core.seeding import OWNERLESS, excused, listed, obstacle_to_birth, to_watch, unwatched_word
 from eco.core.sight import Known, Unknown
 from eco.core.survivors import (
     archive_of,
@@ -445,9 +445,10 @@ def _rolled_back(view: View) -> str:
 
 def _ownerless(view: View) -> str:
     """Nothing is founded in a registry whose owner object is gone. A survivor's stamp mends that by itself."""
-    if not told_registry(view) or view.orders:
-        return ""
-    return "the store has lost cluster.json; if no disk is left that knows it, eco recover --yes writes it again"
+    if not told_registry(view):
+        return OWNERLESS if view.registry is not None and not view.registry.registry_id else ""
+    way_out = "if no disk is left that knows it, eco recover --yes writes it again"
+    return "" if view.orders else f"the store has lost cluster.json; {way_out}"
 
 
 def _forgotten(view: View, memory: Memory) -> str:

@@ -24,6 +24,11 @@ if TYPE_CHECKING:
 ANEW = "or begin an empty cluster: eco recover --accept-data-loss"
 SIGHTED = f"a node has held data of a cluster that is not registered here (see {SIGHTING} in the store)"
 CHARTERLESS = "a cluster has lived under this registry, which has lost its charter"
+OWNERLESS = (
+    "the store has lost cluster.json, and no snapshot of a generation on record tells what it said: bring it back, or "
+    "mount a disk of the cluster; or, if every disk is lost for good and no etcd of it runs anywhere, move charters/, "
+    "rosters/, orders/ and alive.json out of the store"
+)
 
 
 def birth(view: View, memory: Memory, policy: Policy) -> Step:
@@ -153,6 +158,8 @@ def _earlier_life(view: View, memory: Memory, policy: Policy) -> str:
         anew = "and say eco recover --accept-data-loss " if registry.sighted else ""
         goes_on = "to go on from its snapshots" if registry.snapshots else f"{anew}to begin an empty cluster"
         return f"{CHARTERLESS}: bring charters/ back, or mount its disks; or, {way_out}, {goes_on}"
+    if registry is not None and registry.charters and not registry.registry_id:
+        return OWNERLESS
     if any(order.accept_data_loss for order in view.orders):
         return unwatched_word(view, memory, policy)
     told = memory.cautions

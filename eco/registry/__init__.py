@@ -427,6 +427,9 @@ class Registry:
         Raises `Unavailable` when it cannot be settled, and `Refused` when the registry is another's.
         """
         self._check_cluster(await self._get(Owner, _OWNER))
+        return await self._burn(number, evidence, nonce)
+
+    async def _burn(self, number: int, evidence: str, nonce: str) -> Charter:
         return await self._settle(
             Charter(
                 number=number,
@@ -465,12 +468,13 @@ class Registry:
         raise Refused(f"{_MOST_ORDERS} orders were given for number {order.number} already")
 
     async def _close(self, number: int, keys: frozenset[str]) -> None:
-        """Burn what is open between the first number that is decided and this one."""
+        """Burn what is open between the first number that is decided and this one; also without the owner object,
+        which only the order may bring back."""
         decided = {int(named[1]) for named in map(_CHARTER.fullmatch, keys) if named}
         if number - max(decided, default=number) > _MOST_LOST:
             raise Refused(f"the last number that is decided is {max(decided)}: nothing can be ordered for {number}")
         for lost in sorted({*range(min(decided, default=number), number)} - decided):
-            charter = await self.burn(lost, evidence="the registry had lost it", nonce=self._drawn())
+            charter = await self._burn(lost, "the registry had lost it", self._drawn())
             if charter.verdict is Verdict.FOUNDS:
                 raise Refused(f"{charter.by} has just founded generation {lost}: look again")
 
@@ -532,10 +536,7 @@ class Registry:
         charters = await self._list("charters/")  # first: the owner object is written before any charter
         held = await self._read(Owner, _OWNER)
         if held is None and charters:
-            raise Refused(
-                f"the registry has charters and no {_OWNER} any more; a member that has it in its stamp repairs it; "
-                "where no disk and no snapshot is left, delete this cluster's directory in the store"
-            )
+            raise Refused(f"the registry has charters and no {_OWNER}; a member that has it in its stamp repairs it")
         if held is None:
             held = await self._settle(self._owner(self._drawn() + self._drawn(), owner))
         self._check_cluster(held)

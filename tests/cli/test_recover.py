@@ -109,6 +109,18 @@ async def test_a_store_that_is_not_mounted_is_said_before_anybody_orders_a_birth
     assert "is not there, and an agent would make one of this node's own: mount it" in " ".join(result.stderr.split())
 
 
+async def test_two_copies_of_the_store_are_said_before_anybody_vouches_for_a_node(
+    eco: Eco, config: Path, group: list[FakeAgent], registry: Registry
+) -> None:
+    assert "copy of the store" not in " ".join((await eco("recover", "--config", config)).stderr.split())
+    group[0].document = waiting("n1", parted=["n2"])
+
+    result = await eco("recover", "--lost", "n2", "n3", "--config", config)
+
+    assert "n1 and n2 do not all have the same copy of the store" in " ".join(result.stderr.split())
+    assert not await ordered(registry)
+
+
 async def test_a_store_that_has_lost_only_its_charters_is_not_doubted(
     eco: Eco, config: Path, registry: Registry, tmp_path: Path
 ) -> None:

@@ -2570,4 +2570,18 @@ FOUND = (
         "]",
         "tests/agent/test_agent_backup.py::test_those_of_a_later_generation_neither_crowd_out_the_own_nor_are_deleted",
     ),
+    mutant(
+        "found: an order needs the owner object that it is to bring back",
+        "eco/registry/__init__.py",
+        'self._burn(lost, "the registry had lost it", self._drawn())',
+        'self.burn(lost, evidence="", nonce=self._drawn())',
+        "tests/sim/test_ownerless_stores.py",
+    ),
+    mutant(
+        "found: an empty cluster is tried for ever without the owner object",
+        "eco/core/seeding.py",
+        "registry.charters and not registry.registry_id:",
+        "False:",
+        "tests/sim/test_ownerless_stores.py",
+    ),
 )

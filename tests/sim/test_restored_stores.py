@@ -44,11 +44,14 @@ if TYPE_CHECKING:
     T = TypeVar("T")
 
 
-async def recover(stage: Stage, name: str, *lost: str, birth_without: tuple[str, ...] = ()) -> None:
+async def recover(
+    stage: Stage, name: str, *lost: str, birth_without: tuple[str, ...] = (), accept_data_loss: bool = False
+) -> None:
     """`eco recover --yes` on this machine: the order that the command line makes of what it sees."""
     o, agent = await looked(stage, name), stage.machines[name].agent
     assert agent is not None
-    await agent.world.registry.order(order_of(request(o, Wish(lost, birth_without)), name, agent.world.wall()))
+    wish = Wish(lost, birth_without, accept_data_loss=accept_data_loss)
+    await agent.world.registry.order(order_of(request(o, wish), name, agent.world.wall()))
 
 
 async def looked(stage: Stage, name: str) -> Observation:

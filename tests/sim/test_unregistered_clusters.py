@@ -9,8 +9,8 @@ import pytest
 from eco.core.model import Order
 from eco.sim.stage import Stage, healthy
 from tests.sim.stories import LONG, WELL, told, wipe
+from tests.sim.test_copied_stores import take_out
 from tests.sim.test_data_that_is_put_right import rescued
-from tests.sim.test_restored_stores import restore
 from tests.sim.test_traces_of_births import forget_eco
 
 if TYPE_CHECKING:
@@ -92,7 +92,3 @@ def test_the_way_out_of_lost_charters_leads_out_for_a_cluster_that_was_adopted()
         await stage.until(healthy("abc"), WELL, "begun anew")
 
     told("abc", story, loses=True)
-
-
-def take_out(stage: Stage, *parts: str) -> None:
-    restore(stage, {key: data for key, data in stage.store.objects.items() if not any(p in key for p in parts)})

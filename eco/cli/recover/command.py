@@ -20,6 +20,7 @@ from eco.cli.text import printable
 from eco.config import Config
 from eco.core.model import Observation, Order
 from eco.core.policy import Policy
+from eco.core.seeding import listed
 from eco.core.view import View
 from eco.errors import Refused
 from eco.formats import plain
@@ -140,6 +141,9 @@ def _cautions(o: Observation, seen: Prospect, request: RecoverRequest | None, co
     is_blank = view.registry is not None and view.charter is None and not view.registry.has_served
     if not seen.blind and is_blank and (doubt := finished(_doubt(configuration(config)))):
         yield f"the store tells of no cluster, but may not be the right one: {doubt}"
+    if parted := sorted({name for r in view.reports.values() if r.parted for name in (r.name, *r.parted)}):
+        twice = "an order counts in this machine's alone, and whoever has the other may found a second cluster"
+        yield f"{listed(parted)} do not all have the same copy of the store: {twice}; give all nodes one store first"
     if request is not None:
         yield picture.caution(seen, ordering.as_order(request))
 
