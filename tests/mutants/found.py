@@ -2575,7 +2575,7 @@ FOUND = (
         "eco/registry/__init__.py",
         'self._burn(lost, "the registry had lost it", self._drawn())',
         'self.burn(lost, evidence="", nonce=self._drawn())',
-        "tests/sim/test_ownerless_stores.py",
+        "tests/sim/test_ownerless_stores.py::test_an_order_goes_on_behind_a_charter_that_is_lost_too",
     ),
     mutant(
         "found: an empty cluster is tried for ever without the owner object",
