@@ -13,7 +13,6 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from eco.core.model import Presence
 from eco.core.seeding import listed
 
 if TYPE_CHECKING:
@@ -58,12 +57,12 @@ def count(view: View) -> tuple[int, str] | None:
 
 
 def marks(view: View, memory: Memory) -> dict[str, tuple[int, float]]:
-    """For each peer the count that one of us has read and the other is to reach, and since when. Of one that was silent
-    none is kept: it may have stood still in the middle of a look."""
-    kept = {name: mark for name, mark in memory.marks.items() if name in view.reports}
+    """For each peer the count that one of us has read and the other is to reach, and since when. None outlasts a look
+    without both counts: the peer may have stood still in the middle of its own, or the store been rolled back."""
+    kept = {}
     for name, (low, high, _) in _compared(view).items():
-        if name not in kept or not low < kept[name][0] <= high:
-            kept[name] = high, view.o.now
+        mark = memory.marks.get(name)
+        kept[name] = mark if mark is not None and low < mark[0] <= high else (high, view.o.now)
     return kept
 
 
@@ -81,7 +80,7 @@ def parted(view: View, memory: Memory) -> tuple[str, ...]:
         elif not lacks and one_writer:
             names.discard(name)
     left = names - view.fellows.keys() if view.quorum_seen else set()
-    return tuple(sorted(name for name in names - left if view.presence(name) is not Presence.GONE))
+    return tuple(sorted(name for name in names - left if name in view.reports or not view.written_off(name)))
 
 
 def _compared(view: View) -> dict[str, tuple[int, int, bool]]:
@@ -94,6 +93,6 @@ def _compared(view: View) -> dict[str, tuple[int, int, bool]]:
     }
 
 
-def is_split(view: View, memory: Memory) -> bool:
-    """Whether I or a peer know of two copies of the store: a create in one of them decides nothing in the other."""
-    return bool(memory.cautions.parted) or any(report.parted for report in view.reports.values())
+def strays(view: View, memory: Memory) -> set[str]:
+    """Whom I or a peer know to look at another copy of the store: a create in one decides nothing in the other."""
+    return {*memory.cautions.parted, *(name for report in view.reports.values() for name in report.parted)}

@@ -10,7 +10,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from eco.core.apart import is_split
+from eco.core.apart import strays
 from eco.core.model import Holding, Medium, Presence
 from eco.core.quorum import majority
 from eco.core.seeding import OWNERLESS, excused, listed, obstacle_to_birth, to_watch, unwatched_word
@@ -32,6 +32,7 @@ from eco.core.survivors import (
     told_registry,
     unmounted,
     unusable,
+    unvouched,
     watch_for_originals,
     went_on,
     written_beside,
@@ -48,7 +49,7 @@ OTHER_DATA = "whose disk holds the data of another: put the right one back"
 NAMELESS = "whose data has lost its stamp and its log: it counts, but may not be all that this voter held"
 COPIES = "most voters have other addresses, as copies would whose originals still serve"
 ORIGINAL = "my member had another address, and still gives signs of life: this machine may be a copy of one that serves"
-SPLIT = "without end, as who is silent could found the same number in another copy of the store"
+TWICE = "could found the same number in another copy of the store"
 RELAPSES, RELAPSE = 4, 600.0
 """So many generations within so many seconds are enough, where the founder's data is damaged again."""
 
@@ -108,7 +109,7 @@ def _open(view: View, memory: Memory, policy: Policy, voters: tuple[Voter, ...])
         return ""
     waited = missed(view, memory)
     dispensable = silent and not (policy.recovery_waits or view.records_lag) and len(still) < majority(len(voters))
-    if dispensable and not is_split(view, memory):
+    if dispensable and not strays(view, memory):
         if waited >= policy.recovery_patience:
             return ""
         return f"awaiting {listed([*map(view.called, still)])} for {policy.recovery_patience - waited:.0f} s more"
@@ -120,7 +121,7 @@ def _open(view: View, memory: Memory, policy: Policy, voters: tuple[Voter, ...])
     lost = bare or [v.name for v in still if v.name not in here and (view.orders or overdue) and not spared]
     ask = "; or go on without: eco recover --yes" if spared else ""
     way_out = f"; {or_lost(lost[0], among=len(still))}" if lost else ask
-    why = f", {SPLIT}" if dispensable else ""
+    why = f", without end, as who is silent {TWICE}" if dispensable else ""
     return f"awaiting {listed([_supplanted(view, v) or _awaited(view, v) for v in still])}{why}{way_out}"
 
 
@@ -454,9 +455,11 @@ def _ownerless(view: View) -> str:
 def _forgotten(view: View, memory: Memory) -> str:
     """Who is silent and on no record may hold a newer generation, which a registry has lost as it was rolled back. What
     tells otherwise is a survivor of the last voters that has seen the last quorum serve."""
-    silent = strangers(view)
-    if not silent or is_witness(view, memory):
+    silent = unvouched(view, memory)
+    if not silent:
         return ""
+    if is_witness(view, memory):
+        return f"awaiting {listed(silent)}, who {TWICE}; {or_lost(silent[0], among=len(silent))}"
     doubt = "it may hold a newer generation that the registry has lost"
     return f"awaiting {listed(silent)}: {doubt}; or say that it does not: eco recover --lost {silent[0]}"
 

@@ -285,7 +285,8 @@ def _wait(view: View, memory: Memory, policy: Policy, because: str) -> Step:
 
 def _reseeding(view: View, memory: Memory, policy: Policy, because: str) -> Step:
     mine = reseeding.tidy(view) or _renewed(view, policy) or reseeding.freeze(view, because)
-    return mine or reseeding.outlived(view, memory) or reseeding.lend(view) or reseeding.claim(view, memory, policy)
+    owed = mine or reseeding.outlived(view, memory) or reseeding.lend(view, memory)
+    return owed or reseeding.claim(view, memory, policy)
 
 
 def _bereft(view: View, memory: Memory, policy: Policy, because: str) -> Step:

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from eco.core.apart import is_split
+from eco.core.apart import strays
 from eco.core.model import (
     MEMBER,
     Data,
@@ -35,11 +35,10 @@ from eco.core.survivors import (
     falls_short,
     generation_told,
     is_preferred,
-    is_witness,
     ordered,
     passing,
     reference,
-    strangers,
+    unvouched,
     watch_for_originals,
 )
 from eco.core.view import Evidence, View
@@ -254,7 +253,7 @@ def _in_force(view: View, memory: Memory, policy: Policy) -> str:
         unknown = all(view.evidence(v) is Evidence.UNKNOWN and v.name != view.o.me for v in free)
         silences = [view.o.now - memory.heard[v.member_id] for v in free if v.member_id in memory.heard]
         patient = not policy.recovery_waits and min([waited, *silences]) >= policy.recovery_patience
-        recorded = not (view.records_lag or is_split(view, memory))
+        recorded = not (view.records_lag or strays(view, memory))
         excused = unknown and ((patient and recorded) or (view.orders != () and complete(view, memory)))
         if len(free) >= majority(len(voters)) or (free and not excused):
             return f"I4: {free[0].name} may take part in a quorum"
@@ -273,7 +272,7 @@ def _in_force(view: View, memory: Memory, policy: Policy) -> str:
     alone = told != [] and not any(view.frozen(v) for v in everyone)
     if alone and watched < policy.alive_watch:
         return "I4: nobody's own disk proves the loss, and the registry was not watched for long enough"
-    unheard = [] if is_witness(view, memory) else strangers(view)
+    unheard = unvouched(view, memory)
     return f"I4: {unheard[0]} is silent, and may hold a newer generation" if unheard else ""
 
 

@@ -163,14 +163,15 @@ def frozen(view: View, memory: Memory, policy: Policy) -> Step:
         return burn
     if not breach(view, frozenset(pledge.lost)) and not view.orders:
         return Burn(pledge.number, "no voter set is broken any more: burn the number that I am frozen for")
-    step = lend(view) or claim(view, memory, policy)
+    step = lend(view, memory) or claim(view, memory, policy)
     return Hold(f"{view.outgrown}; {step.because}") if view.outgrown and isinstance(step, Hold) else step
 
 
-def lend(view: View) -> Step | None:
-    """A log that has lost its database goes on from any other of its generation that it reaches back to (Raft 5.3)."""
+def lend(view: View, memory: Memory) -> Step | None:
+    """A log that has lost its database goes on from any other of its generation that it reaches back to (Raft 5.3).
+    No loan is spent on who would look for it in another copy of the store."""
     mine = Loan(view.o.me, len(view.lent))
-    asking = sorted(name for name, report in view.reports.items() if report.borrows == mine)
+    asking = sorted(n for n, r in view.reports.items() if r.borrows == mine and n not in memory.cautions.parted)
     if not asking or not view.lends:
         return None
     work, why = view.o.work, f"the log of {listed(asking)} needs a database to go on from"

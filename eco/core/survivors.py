@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
 
+from eco.core.apart import strays
 from eco.core.model import MEMBER, ArchiveView, Data, DataSet, Holding, Loan, Medium, Presence, Snapshot, Verdict
 from eco.core.quorum import broken_by, majority
 from eco.core.seeding import excused, listed
@@ -191,6 +192,11 @@ def passing(view: View) -> list[str]:
 def is_witness(view: View, memory: Memory) -> bool:
     """Whether I am a survivor of the last voters, and have seen them serve: none can have taken their places."""
     return memory.witnessed and any(v.name == view.o.me and view.frozen(v) for vs in view.voter_sets for v in vs)
+
+
+def unvouched(view: View, memory: Memory) -> list[str]:
+    """The strangers that may have a newer generation. A witness tells otherwise, but only of its own store."""
+    return [name for name in strangers(view) if not is_witness(view, memory) or name in strays(view, memory)]
 
 
 def nothing_left(view: View) -> bool:
@@ -457,6 +463,8 @@ def loan(view: View, log: DataSet) -> Loan | None:
 
 def hindrance(view: View, lender: Report) -> str:
     """What keeps a peer from storing its database; "" when nothing does."""
+    if view.o.me in lender.parted:
+        return "it has another copy of the store"
     unfrozen = "" if view.binds(lender.frozen, lender.generation) else "it has not frozen its data"
     return lender.unable or ("it is paused" if lender.paused else unfrozen)
 

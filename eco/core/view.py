@@ -181,16 +181,9 @@ class View:
     @cached_property
     def inspected(self) -> frozenset[str]:
         """Me, and the peers that tell what lies on their disks. One that cannot read its own says no more of it than a
-        silent one; nor does one that misses a volume of which my records know nothing."""
-        telling = (name for name, r in self.reports.items() if r.incarnation and not self._knows_better(r))
+        silent one; nor does one that misses its volume."""
+        telling = (name for name, r in self.reports.items() if r.incarnation and not _misses_its_volume(r))
         return frozenset({self.o.me, *telling})
-
-    def _knows_better(self, report: Report) -> bool:
-        """Whether a peer that is on no record here has records by which its data lies on a volume that is not mounted:
-        my store is an older copy of its own. No other reason leaves a directory late that was never given a role."""
-        roleless = not (report.generation or report.member_id or report.joins or report.side)
-        named = report.name in {voter.name for voter in self.recorded.values()}
-        return report.holding is Holding.LATE and roleless and report.newest > 0 and not named
 
     @cached_property
     def asides(self) -> tuple[DataSet, ...]:
@@ -242,11 +235,15 @@ class View:
         be attached again, under a new name, unless it was the pod's own."""
         if self.deleted(voter) and (self.presence(voter.name) is None or voter.medium is Medium.EPHEMERAL):
             return True
-        if self.group is None or self.presence(voter.name) is not None:
-            return self.presence(voter.name) is Presence.GONE
-        if self.kept_by(voter.name):
+        return self.written_off(voter.name, vouched=voter.incarnation != "")
+
+    def written_off(self, name: str, *, vouched: bool = True) -> bool:
+        """Whether it states that of the instance of this name."""
+        if self.group is None or self.presence(name) is not None:
+            return self.presence(name) is Presence.GONE
+        if self.kept_by(name):
             return False
-        return voter.name in self.group.gone or (self.group.operated and voter.incarnation != "")
+        return name in self.group.gone or (self.group.operated and vouched)
 
     @property
     def waiting(self) -> list[str]:
@@ -1445,6 +1442,13 @@ def authority(instance: Instance) -> str:
     """`host:peer-port` of an instance as it stands in a URL; IPv6 addresses in brackets."""
     host = f"[{instance.address}]" if ":" in instance.address else instance.address
     return f"{host}:{instance.peer_port}"
+
+
+def _misses_its_volume(report: Report) -> bool:
+    """Whether a peer has records by which its data lies on a volume that is not mounted, or cannot ask them again.
+    Mine may be an older copy, and know nobody of its name, or a voter that is gone."""
+    roleless = not (report.generation or report.member_id or report.joins or report.side)
+    return report.holding is Holding.LATE and roleless and report.stored != ""
 
 
 def _went_back(charter: Charter) -> bool:

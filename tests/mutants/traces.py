@@ -27,8 +27,8 @@ SET_BACK = "tests/sim/test_set_back.py::test_"
 BY_HAND = "tests/sim/test_restored_by_hand.py::test_"
 
 TRUSTED = (
-    Edit(CLAIMS, "if not silent or is_", "if True or is_"),
-    Edit(PROOF, "else strangers(view)", "else []"),
+    Edit(CLAIMS, "silent = unvouched(view, memory)", "silent = []"),
+    Edit(PROOF, "unheard = unvouched(view, memory)", "unheard = []"),
 )
 """Who is silent holds no newer generation: a rule of later, which catches some of what follows, too."""
 

@@ -4,14 +4,16 @@ tells of what has not, and nobody founds in the place of that."""
 from __future__ import annotations
 
 from dataclasses import replace
-from typing import TYPE_CHECKING
 
 import pytest
 
 from eco.errors import Unavailable
-from eco.sim.stage import healthy
+from eco.sim.disk import Volume
+from eco.sim.stage import Stage, healthy
 from tests.sim.stories import (
+    BORN,
     LONG,
+    SEED,
     WELL,
     destroy,
     founded,
@@ -19,16 +21,13 @@ from tests.sim.stories import (
     leave_only,
     mount_late,
     order,
+    played,
     sign_of_life,
     told,
     wipe,
 )
 from tests.sim.test_restored_stores import recover, replace_each, replaced, restore, second_generation
 from tests.sim.test_traces_of_settings import alarms
-
-if TYPE_CHECKING:
-    from eco.sim.disk import Volume
-    from eco.sim.stage import Stage
 
 
 def only(stage: Stage, part: str) -> dict[str, bytes]:
@@ -178,9 +177,19 @@ def test_a_persons_word_gives_up_voters_whose_rosters_have_not_come() -> None:
 # ---------------------------------------------------------------- one node has moved to the copy
 
 
-async def moved_first(stage: Stage) -> dict[str, Volume]:
-    """d is wiped, and given a copy that is older than every voter; the volumes of e and f, returned, are late."""
-    copy = await replaced(stage)
+async def renewed(stage: Stage) -> dict[str, bytes]:
+    """The volumes of e and f are deleted, and each joins anew in its slot. Returns the store as it was before."""
+    await stage.until(lambda _: bool(stage.snapshots), WELL, "backed up")
+    copy = dict(stage.store.objects)
+    for name in "ef":
+        stage.take_away(name, gone=False)
+        stage.add(name, Volume(f"new-{name}")).start_agent()
+        await stage.until(healthy("def"), WELL, f"a new {name}")
+    return copy
+
+
+async def moved_first(stage: Stage, copy: dict[str, bytes]) -> dict[str, Volume]:
+    """d is wiped, and given this copy, which is older than e and f; their volumes, returned, are late."""
     await stage.for_seconds(30)
     stage.machines["d"].store = replace(stage.store, objects=copy)
     wipe(stage.machines["d"])
@@ -192,8 +201,23 @@ async def moved_first(stage: Stage) -> dict[str, Volume]:
 
 def test_late_volumes_are_awaited_of_voters_that_only_their_own_store_knows() -> None:
     async def story(stage: Stage) -> None:
-        for name, volume in (await moved_first(stage)).items():
+        for name, volume in (await moved_first(stage, await replaced(stage))).items():
             stage.machines[name].mount(volume)
+        await stage.until(healthy("def"), WELL, "serving again")
+
+    assert generations(told("abc", story, snapshots_every=20)) == [1]
+
+
+def test_they_are_still_awaited_while_that_store_is_down() -> None:
+    async def story(stage: Stage) -> None:
+        late = await moved_first(stage, await replaced(stage))
+
+        stage.store.down = "503"
+        await stage.for_seconds(LONG)
+
+        for name, volume in late.items():
+            stage.machines[name].mount(volume)
+        stage.store.recover()
         await stage.until(healthy("def"), WELL, "serving again")
 
     assert generations(told("abc", story, snapshots_every=20)) == [1]
@@ -201,12 +225,35 @@ def test_late_volumes_are_awaited_of_voters_that_only_their_own_store_knows() ->
 
 def test_a_persons_word_gives_up_voters_that_only_their_own_store_knows() -> None:
     async def story(stage: Stage) -> None:
-        await moved_first(stage)
+        await moved_first(stage, await replaced(stage))
         stage.judge.obeying = True
         await recover(stage, "d", "e", "f")
         await stage.until(founded(2), WELL, "recovered")
 
     told("abc", story, snapshots_every=20, loses=True)
+
+
+@pytest.mark.parametrize("given_up", [False, True])
+def test_so_it_is_where_the_copy_knows_their_names_from_voters_whose_volumes_are_deleted(*, given_up: bool) -> None:
+    stage = Stage(SEED, "def", snapshots_every=20)
+    stage.provider.claims = True
+
+    async def story() -> None:
+        stage.start()
+        await stage.until(healthy("def"), BORN, "born")
+        late = await moved_first(stage, await renewed(stage))
+
+        if given_up:
+            stage.judge.obeying = True
+            await recover(stage, "d", "e", "f")
+            await stage.until(founded(2), WELL, "recovered")
+        else:
+            for name, volume in late.items():
+                stage.machines[name].mount(volume)
+            await stage.until(healthy("def"), WELL, "serving again")
+            stage.judge.whole()
+
+    assert generations(played(stage, story, loses=given_up)) == ([1, 2] if given_up else [1])
 
 
 # ---------------------------------------------------------------- a hole in the numbers

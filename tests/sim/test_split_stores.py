@@ -16,6 +16,7 @@ from tests.sim.stories import (
     WELL,
     destroy,
     followers,
+    founded,
     generations,
     isolate,
     leader,
@@ -25,6 +26,7 @@ from tests.sim.stories import (
 )
 from tests.sim.test_copied_stores import only
 from tests.sim.test_human_mistakes import reboot_with, says
+from tests.sim.test_lent_databases import bereave
 from tests.sim.test_restored_stores import recover
 from tests.sim.test_traces_of_settings import alarms
 
@@ -125,6 +127,25 @@ def test_one_store_is_never_taken_for_two(trouble: str) -> None:
     told("abc", story)
 
 
+def test_nor_by_who_was_cut_off_from_it_until_it_was_rolled_back() -> None:
+    """For a moment the peers still tell a count that it has awaited since before."""
+
+    async def story(stage: Stage) -> None:
+        await stage.for_seconds(30)
+        old = dict(stage.store.objects)
+        await stage.for_seconds(LONG)
+        stage.store.cut = {followers(stage)[0].name}
+        await stage.for_seconds(LONG)
+
+        stage.store.objects, stage.store.cut = old, set()
+
+        for _ in range(120):
+            await stage.for_seconds(1)
+            assert not alarmed(stage)
+
+    told("abc", story)
+
+
 @pytest.mark.parametrize("rebooted", [False, True])
 def test_who_knows_of_a_copy_does_not_go_on_without_a_silent_voter(*, rebooted: bool) -> None:
     """Each would found generation 2 in its own store."""
@@ -186,6 +207,61 @@ def test_once_the_store_is_one_again_a_silent_voter_is_given_up_as_before() -> N
     told("abcde", story, policy=AVAILABLE, loses=True)
 
 
+def test_a_copy_that_is_gone_with_the_quorum_keeps_no_silent_voter_from_being_given_up() -> None:
+    async def story(stage: Stage) -> None:
+        machine = await stray(stage)
+        silent = next(each for each in followers(stage) if each is not machine)
+
+        await leave_only(stage, leader(stage).name, but=silent.name)
+        silent.lose_power()
+
+        await stage.until(founded(2), WELL, "recovered")
+        await stage.for_seconds(60)
+
+    told("abcde", story, policy=AVAILABLE, loses=True)
+
+
+async def beside_a_replaced_stray(stage: Stage) -> tuple[Machine, Machine]:
+    """Who has the copy is cut off, and d takes its place; then only the leader is left of the voters. Returns both."""
+    machine, first = await stray(stage), leader(stage)
+    isolate(stage, machine.name)
+    joiner = stage.add("d")
+    joiner.start_agent()
+    await stage.until(lambda _: joiner in followers(stage) and machine not in followers(stage), WELL, "replaced")
+    await stage.for_seconds(30)
+    await leave_only(stage, first.name, but=machine.name)
+    return machine, first
+
+
+def test_who_has_a_copy_is_awaited_although_it_is_no_voter_any_more() -> None:
+    """By its copy it is one, and with its disk it has forgotten that there are two."""
+
+    async def story(stage: Stage) -> None:
+        machine, first = await beside_a_replaced_stray(stage)
+
+        wipe(machine)
+        stage.judge.obeying = True  # it goes on from the snapshot in its copy, which is not the newest
+        await stage.for_seconds(AVAILABLE.recovery_patience + LONG)
+
+        assert stage.judge.charters[2].by == machine.name
+        assert f"awaiting {machine.name}, who could found the same number in another copy" in says(first)
+
+    told("abc", story, policy=AVAILABLE, loses=True)
+
+
+def test_a_persons_word_gives_up_who_has_a_copy_and_is_no_voter() -> None:
+    async def story(stage: Stage) -> None:
+        machine, first = await beside_a_replaced_stray(stage)
+        machine.lose_power()
+        await stage.for_seconds(60)
+
+        await recover(stage, first.name, machine.name)
+
+        await stage.until(healthy(first.name), WELL, "recovered")
+
+    assert generations(told("abc", story, policy=AVAILABLE)) == [1, 2]
+
+
 def test_a_copy_holds_no_recovery_up_where_the_others_are_lost() -> None:
     async def story(stage: Stage) -> None:
         machine, first = await stray(stage), leader(stage)
@@ -197,3 +273,20 @@ def test_a_copy_holds_no_recovery_up_where_the_others_are_lost() -> None:
         await stage.for_seconds(60)
 
     told("abc", story, policy=AVAILABLE)
+
+
+@pytest.mark.parametrize("moved", ["the lender", "the borrower"])
+def test_no_log_is_given_up_for_a_database_that_would_be_lent_into_another_copy(moved: str) -> None:
+    async def story(stage: Stage) -> None:
+        machine = await stray(stage)
+        longest, behind = await bereave(stage)
+        assert behind is machine
+        await stage.for_seconds(2 * LONG)
+        assert f"awaiting that of {behind.name} (it has another copy of the store)" in says(longest)
+
+        reboot_with(*((behind, longest.store) if moved == "the lender" else (longest, behind.store)))
+
+        await stage.until(healthy(sorted(stage.machines)), WELL, "recovered")
+        assert stage.judge.charters[2].by == longest.name
+
+    told("abc", story)
