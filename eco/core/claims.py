@@ -22,6 +22,7 @@ from eco.core.survivors import (
     complete,
     data_sets,
     described,
+    fork,
     generation_told,
     is_forced,
     is_witness,
@@ -34,8 +35,6 @@ from eco.core.survivors import (
     unusable,
     unvouched,
     watch_for_originals,
-    went_on,
-    written_beside,
 )
 from eco.core.view import Evidence, View
 
@@ -285,15 +284,14 @@ def _forced_beside(view: View) -> str:
 
 
 def _served_beside(view: View) -> str:
-    """A higher number tells which of two histories is the later one only where the earlier one had ended."""
+    """A higher number, or term, tells which of two histories is the later one only where the earlier one had ended."""
     source = best(view)
-    earlier = went_on(view, source)
-    if source is None or not earlier or any(order.accept_data_loss for order in view.orders):
+    other = fork(view, source)
+    if source is None or other is None or any(order.accept_data_loss for order in view.orders):
         return ""
-    lacks = f"{described(source)} lacks {written_beside(view, source)}"
     why = "a drill was copied into the store, or disks that were given up are back"
-    keep = f"to go on with generation {earlier}, move snapshots/{source.generation:08}/ out of the store"
-    return f"{lacks} ({why}): {keep}; to give it up, eco recover --accept-data-loss"
+    keep = f"to go on with that, move {other.in_the_way} out of the store"
+    return f"{described(source)} lacks {other.lacked} ({why}): {keep}; to give it up, eco recover --accept-data-loss"
 
 
 def _is_away(view: View, former: Voter, generation: int) -> bool:

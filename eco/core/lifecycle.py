@@ -12,6 +12,7 @@ from ipaddress import IPv6Address
 from msgspec import Struct
 
 from eco.core import apart, membership, renewal, reseeding, seeding, setback, situation, stopping, upkeep
+from eco.core.claims import leaderless
 from eco.core.decision import Memory, Situation
 from eco.core.model import Data, Exit, Id, Member, Report, Running, Stamp, Stopped
 from eco.core.policy import Policy
@@ -129,10 +130,16 @@ def _rejoin(view: View, memory: Memory, policy: Policy, because: str) -> Step:
             return Hold(f"{because}; my etcd does not serve at this look")
         return Stop(f"{because}, and my etcd has not served for {view.o.now - since:.0f} s: stop it")
     if view.theirs is None or not view.theirs.readable:
-        awaited = _hidden(view) or "awaiting a cluster that serves, to join it"
+        awaited = _hidden(view) or _unserved(view, memory, policy)
         return reseeding.tidy(view) or Hold(f"{because}; {awaited}")
     step = reseeding.tidy(view) or _renewed(view, policy) or membership.rejoin(view, memory)
     return Hold(f"{because}; {step.because}") if isinstance(step, Hold) and view.spoiled else step
+
+
+def _unserved(view: View, memory: Memory, policy: Policy) -> str:
+    """The newer generation may have ended, and nobody says so: a drill's voters are known to no provider here."""
+    lasts = leaderless(view, memory) >= policy.unhealthy_member_ttl
+    return f"awaiting a cluster that serves, to join it{'; if none will, ask eco recover' if lasts else ''}"
 
 
 def _hidden(view: View) -> str:

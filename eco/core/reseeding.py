@@ -47,6 +47,7 @@ from eco.core.survivors import (
     data_sets,
     described,
     falls_short,
+    fork,
     hindrance,
     is_forced,
     is_foreign,
@@ -56,7 +57,6 @@ from eco.core.survivors import (
     ordered,
     reference,
     unusable,
-    written_beside,
 )
 from eco.core.view import LOST, Evidence, View
 
@@ -367,8 +367,8 @@ def loss(view: View, side: Side, restored: Restored, source: DataSet | Snapshot)
         says += f"; so may up to {unsure} of the writes before it, if another leader had replaced the end of this log"
     if is_forced(view, source):
         says += "; so may earlier ones, which the others took before this data was forced, or since"
-    if lacked := written_beside(view, source):
-        says += f"; so is {lacked}"
+    if other := fork(view, source):
+        says += f"; so is {other.lacked}"
     if undone := _undone(view, restored, source):
         says += f"; what generation {undone.number} went without, as it began from {undone.source}, is back"
         says += " up to that revision"
@@ -415,7 +415,7 @@ def age(view: View, source: Snapshot) -> float | None:
         return None
     beat = view.registry.alive
     seen, taken = instant(beat.at), instant(source.taken_at)
-    if seen is None or taken is None or source.generation < beat.generation or written_beside(view, source):
+    if seen is None or taken is None or source.generation < beat.generation or fork(view, source):
         return None
     lagged = (taken > seen or not source.voters) and view.beaten(source.generation) > source.consistent_index
     return None if lagged else max(0.0, seen - taken) + UNHEARD

@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from msgspec import Struct
 from msgspec.structs import replace
 
 from eco.core.apart import strays
@@ -345,10 +346,8 @@ def _good(view: View) -> list[Snapshot]:
 def removals(view: View, generation: int) -> set[Id]:
     """The members whose removal is in something of this generation that can be gone on from. What has given nothing,
     or less than its database had applied, still tells of it."""
-    committed = {name: report.committed for name, report in view.reports.items()}
-    committed[view.o.me] = view.disk.committed if view.disk is not None else 0
     ours = (s for s in data_sets(view) if (s.place, s.generation) == (MEMBER, generation))
-    holders = {s.holder for s in ours if s.last_index >= committed[s.holder]}
+    holders = {s.holder for s in ours if s.last_index >= _committed(view, s)}
     told = {view.o.me: view.dropped} | {name: report.dropped for name, report in view.reports.items()}
     saved = (s.removed for s in _good(view) if s.generation == generation and not s.unsure)
     return {member for each in (*saved, *(told[name] for name in holders)) for member in each}
@@ -361,20 +360,40 @@ def is_forced(view: View, source: DataSet | Snapshot | None) -> bool:
     return view.forced if source.holder == view.o.me else view.reports[source.holder].forced
 
 
-def went_on(view: View, source: DataSet | Snapshot | None) -> int:
-    """The generation before a snapshot's that has served on beside its successor, which may be a drill's; 0 for none
-    (decision 57). One late disk tells nothing of that, nor does one sign of life that was under way: a second one does,
-    or a majority's logs with more than any founder since had at hand."""
+class Fork(Struct, frozen=True):
+    """What was written beside a snapshot's history, and what outranks that in the store; both in words."""
+
+    lacked: str
+    in_the_way: str
+
+
+def fork(view: View, source: DataSet | Snapshot | None) -> Fork | None:
+    """Where it is a snapshot that ranks first and is not the later history, as a drill's may (decision 57)."""
+    if not isinstance(source, Snapshot):
+        return None
+    number = source.generation
+    if earlier := _went_on(view, source):
+        return Fork(f"what generation {earlier} wrote beside generation {number}", f"snapshots/{number:08}/")
+    if term := _committed_beside(view, source):
+        lacked = f"what was committed in term {term} beside its own term {source.term}"
+        return Fork(lacked, f"{source.key} and its manifest")
+    return None
+
+
+def _went_on(view: View, source: Snapshot) -> int:
+    """The generation before a snapshot's that has served on beside its successor; 0 for none. One late disk tells
+    nothing of that, nor does one sign of life that was under way: a second one does, or a majority's logs with more
+    than any founder since had at hand."""
     registry = view.registry
-    if not isinstance(source, Snapshot) or registry is None:
+    if registry is None:
         return 0
     founded = [c for c in registry.charters if c.verdict is Verdict.FOUNDS and c.number <= source.generation]
     logs, beat = [s for s in data_sets(view) if s.place == MEMBER and not s.damage], registry.alive
-    heard_of = {beat.generation, *(s.generation for s in logs)}
-    for at, generation in enumerate(c.number for c in founded[:-1]):
-        if generation not in heard_of or founded[at + 1].knew is None:
+    for generation in sorted({beat.generation, *(s.generation for s in logs)} - {0}):  # its charter may be overwritten
+        since = [c for c in founded if c.number > generation]
+        if not since or since[0].knew is None:
             continue
-        knew = [c.knew for c in founded[at + 1 :] if c.knew is not None]
+        knew = [c.knew for c in since if c.knew is not None]
         beats = beat.generation == generation and beat.counter > max(k.alive for k in knew) + 1
         end = max(dict(k.ends).get(generation, 0) for k in knew)
         longer = sum(s.generation == generation and s.last_index > end for s in logs)
@@ -383,10 +402,20 @@ def went_on(view: View, source: DataSet | Snapshot | None) -> int:
     return 0
 
 
-def written_beside(view: View, source: DataSet | Snapshot | None) -> str:
-    """What a snapshot lacks because of that, in words; "" for nothing."""
-    earlier = went_on(view, source)
-    return f"what generation {earlier} wrote beside generation {source.generation}" if source and earlier else ""
+def _committed_beside(view: View, source: Snapshot) -> int:
+    """An earlier term than a snapshot's in which its cluster has committed further; 0 for none. In one history the
+    terms only rise with the indices (Raft 5.3)."""
+    logs = (s for s in data_sets(view) if (s.place, s.generation) == (MEMBER, source.generation))
+    saved = (s for s in _good(view) if (s.cluster_id, s.generation) == (source.cluster_id, source.generation))
+    told = [(s.last_term, min(s.last_index, _committed(view, s))) for s in logs if not is_forced(view, s)]
+    told += [(s.term, s.consistent_index - s.unsure) for s in saved]
+    return max((term for term, index in told if term < source.term and index > source.consistent_index), default=0)
+
+
+def _committed(view: View, log: DataSet) -> int:
+    """The last raft index that the holder of a member's log calls committed."""
+    told = view.disk if log.holder == view.o.me else view.reports[log.holder]
+    return told.committed if told is not None else 0
 
 
 def is_preferred(view: View, log: DataSet) -> bool:

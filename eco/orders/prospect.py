@@ -297,8 +297,8 @@ def _loss(view: View, source: DataSet | Snapshot | None) -> str:
     if survivors.is_foreign(source, view.registry):
         return "everything that this cluster held would be lost: that snapshot is of another"
     if isinstance(source, Snapshot):
-        lacked = survivors.written_beside(view, source)
-        more = (f", and {lacked}" if lacked else _known_end(view, source)) + _opened(view, source)
+        other = survivors.fork(view, source)
+        more = (f", and {other.lacked}" if other else _known_end(view, source)) + _opened(view, source)
         return f"every write after its revision {source.revision} would be lost{more}"
     lived = view.charter is not None or view.asides or (view.registry is not None and view.registry.sighted)
     if source is None and lived and view.may_begin_empty:

@@ -2626,4 +2626,32 @@ FOUND = (
         "roleless and report.newest > 0",
         "tests/sim/test_copied_stores.py::test_they_are_still_awaited_while_that_store_is_down",
     ),
+    mutant(
+        "found: drill: a later term outranks what was committed beside it",
+        "eco/core/survivors.py",
+        "if term < source.term and",
+        "if False and",
+        "tests/sim/test_drills.py::test_a_later_term_does_not_outrank_what_was_committed_beside_it",
+    ),
+    mutant(
+        "found: drill: a real snapshot tells of no second history",
+        "eco/core/survivors.py",
+        "s.consistent_index - s.unsure) for s in saved",
+        "0) for s in saved",
+        "tests/sim/test_drills.py::test_a_later_term_does_not_outrank_what_was_committed_beside_it",
+    ),
+    mutant(
+        "found: drill: its voters are awaited in silence",
+        "eco/core/lifecycle.py",
+        "ask eco recover' if lasts else",
+        "ask eco recover' if False else",
+        "tests/sim/test_drills.py::test_its_voters_are_not_awaited_in_silence_where_the_provider_has_never_heard_of_them",
+    ),
+    mutant(
+        "found: drill: only a generation with a charter goes on",
+        "eco/core/survivors.py",
+        "for s in logs)} - {0})",
+        "for s in logs)} & {c.number for c in founded})",
+        "tests/sim/test_drills.py::test_nor_over_a_generation_whose_number_it_has_burnt",
+    ),
 )

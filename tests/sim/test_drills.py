@@ -43,15 +43,19 @@ if TYPE_CHECKING:
 WAY_OUT = "move snapshots/00000002/ out of the store"
 
 
-async def drill(stage: Stage) -> dict[str, bytes]:
-    """x recovers the cluster from a copy of the store, and is destroyed. Returns what it has written there."""
+async def drill(stage: Stage, number: int = 2) -> dict[str, bytes]:
+    """x recovers the cluster from a copy of the store, as this generation, and is destroyed. Returns what it has
+    written there."""
     store, before = Objects(stage.rng, lambda *_: None, stage.context), dict(stage.store.objects)
     store.objects = dict(before)
     machine = stage.add("x")
     machine.store, machine.provider = store, Provider(stage, 1, gone={*"abc"})
     stage.network.parts = {"x": 1}
     machine.start_agent()
-    await stage.until(lambda _: any("/snapshots/00000002/" in key for key in store.objects), WELL, "the drill is done")
+    assert machine.agent is not None
+    for burnt in range(2, number):
+        await machine.agent.world.registry.burn(burnt, evidence="an order was withdrawn", nonce=stage.draw())
+    await stage.until(lambda _: any(f"/snapshots/{number:08}/" in key for key in store.objects), WELL, "drilled")
     await stage.for_seconds(30)
     destroy(stage, "x")
     return {key: data for key, data in store.objects.items() if before.get(key) != data}
@@ -162,6 +166,30 @@ def test_nor_where_nothing_was_written_since_it_began(how: str, monkeypatch: pyt
     rehearsed(story)
 
 
+def test_nor_over_a_generation_whose_number_it_has_burnt() -> None:
+    """The real cluster has been recovered meanwhile, and the copy overwrites the charter of that."""
+
+    async def story(stage: Stage) -> None:
+        filed = await drill(stage, 3)
+        for name in "bc":
+            wipe(stage.machines[name])
+        await stage.until(lambda _: founded(2)(stage) and healthy("abc")(stage), WELL, "recovered")
+        real = serving(stage)
+        off(stage)
+        stage.store.objects |= filed
+        on(stage)
+        await stage.for_seconds(LONG)
+        assert generations(stage) == [1, 2]
+        assert "move snapshots/00000003/ out of the store" in stage.scene()
+
+        take_out(stage, "/snapshots/00000003/")
+        await stage.until(healthy("abc"), WELL, "recovered")
+
+        assert real.committed.writes() <= serving(stage).committed.writes()
+
+    rehearsed(story)
+
+
 def test_a_sign_of_life_that_lands_late_tells_of_no_second_history() -> None:
     async def story(stage: Stage) -> None:
         before, counter = dict(stage.store.objects), sign_of_life(stage)["counter"]
@@ -197,5 +225,79 @@ def test_a_generation_does_not_go_on_beside_itself() -> None:
         wipe_all(stage)
 
         await stage.until(founded(2), WELL, "recovered")
+
+    rehearsed(story)
+
+
+def test_its_voters_are_not_awaited_in_silence_where_the_provider_has_never_heard_of_them() -> None:
+    async def story(stage: Stage) -> None:
+        stage.store.objects |= await drill(stage)
+        stage.provider.gone.remove("x")
+        await stage.for_seconds(40)
+        real = serving(stage)
+        off(stage)
+        on(stage)
+
+        await stage.until(lambda _: "ask eco recover" in stage.scene(), WELL, "told")
+        assert "--lost x" in prospect(await looked(stage, "a"), stage.policy).obstacle
+        await recover(stage, "a", "x")
+        await stage.until(lambda _: WAY_OUT in stage.scene(), WELL, "told")
+        take_out(stage, "/snapshots/00000002/")
+        await stage.until(healthy("abc"), WELL, "recovered")
+
+        assert real.committed.writes() <= serving(stage).committed.writes()
+
+    rehearsed(story)
+
+
+# ---------------------------------------------------------------- on copies of the disks
+
+
+def booted_copies() -> Stage:
+    """The same dice give the same cluster once more: these are its copies, in a network of their own. They boot, which
+    begins a term, and take a snapshot of the same generation."""
+
+    async def story(stage: Stage) -> None:
+        before = set(stage.snapshots)
+        off(stage)
+        on(stage)
+        await stage.until(lambda _: stage.snapshots.keys() > before, WELL, "saved")
+
+    return rehearsed(story)
+
+
+async def copy_back_the_snapshot(stage: Stage, copies: Stage) -> str:
+    """The real cluster serves on, and is given the last snapshot of its copies, whose key is returned."""
+    key = [*copies.snapshots][-1]
+    await stage.for_seconds(LONG)
+    stage.store.objects |= {where: data for where, data in copies.store.objects.items() if stem(key) in where}
+    stage.entries |= copies.entries
+    return key
+
+
+def stem(key: str) -> str:
+    return key.removesuffix(".db.zst")
+
+
+@pytest.mark.parametrize("how", ["two are destroyed", "all are wiped"])
+def test_a_later_term_does_not_outrank_what_was_committed_beside_it(how: str) -> None:
+    copies = booted_copies()
+
+    async def story(stage: Stage) -> None:
+        key = await copy_back_the_snapshot(stage, copies)
+        if how == "two are destroyed":
+            await leave_only(stage, "a")
+            real = stage.clusters[stage.judge.charters[1].cluster_id].committed
+        else:
+            wipe_all(stage)
+            real = stage.judge.stored[max(stage.snapshots)].log
+        await stage.for_seconds(LONG)
+        assert generations(stage) == [1]
+        assert f"move {key} and its manifest out of the store" in stage.scene()
+
+        take_out(stage, stem(key))
+        await stage.until(founded(2), WELL, "recovered")
+
+        assert real.writes() <= stage.clusters[stage.judge.charters[2].cluster_id].committed.writes()
 
     rehearsed(story)
