@@ -396,8 +396,9 @@ def _went_on(view: View, source: Snapshot) -> int:
         knew = [c.knew for c in since if c.knew is not None]
         beats = beat.generation == generation and beat.counter > max(k.alive for k in knew) + 1
         end = max(dict(k.ends).get(generation, 0) for k in knew)
-        longer = sum(s.generation == generation and s.last_index > end for s in logs)
-        if beats or longer >= majority(len(registry.past.get(generation, ()))):
+        longer = [s for s in logs if s.generation == generation and s.last_index > end]
+        voters = len(registry.past.get(generation, ())) or max((len(_voters(view, s)) for s in longer), default=0)
+        if beats or len(longer) >= majority(voters):
             return generation
     return 0
 
@@ -416,6 +417,11 @@ def _committed(view: View, log: DataSet) -> int:
     """The last raft index that the holder of a member's log calls committed."""
     told = view.disk if log.holder == view.o.me else view.reports[log.holder]
     return told.committed if told is not None else 0
+
+
+def _voters(view: View, log: DataSet) -> tuple[Id, ...]:
+    """Who votes, as far as the holder of a member's log knows."""
+    return view.my_voters if log.holder == view.o.me else view.reports[log.holder].voters
 
 
 def is_preferred(view: View, log: DataSet) -> bool:

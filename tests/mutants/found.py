@@ -2538,15 +2538,15 @@ FOUND = (
     mutant(
         "found: drill: the sign of life tells of no generation that went on",
         "eco/core/survivors.py",
-        "if beats or longer",
-        "if longer",
+        "if beats or len(longer)",
+        "if len(longer)",
         "tests/sim/test_drills.py::test_its_snapshot_is_not_restored_in_the_place_of_the_real_ones",
     ),
     mutant(
         "found: drill: a majority's logs tell of no generation that went on",
         "eco/core/survivors.py",
-        "s.last_index > end for s in logs",
-        "False for s in logs",
+        "s.last_index > end]",
+        "False]",
         "tests/sim/test_drills.py::test_its_snapshot_is_not_restored_over_logs_that_went_on_beside_it",
     ),
     mutant(
@@ -2653,5 +2653,12 @@ FOUND = (
         "for s in logs)} - {0})",
         "for s in logs)} & {c.number for c in founded})",
         "tests/sim/test_drills.py::test_nor_over_a_generation_whose_number_it_has_burnt",
+    ),
+    mutant(
+        "found: drill: one late disk is a majority of a generation without a charter",
+        "eco/core/survivors.py",
+        "len(_voters(view, s)) for s in longer",
+        "0 for s in longer",
+        "tests/sim/test_drills.py::test_one_late_disk_tells_of_no_second_history_although_its_charter_is_lost",
     ),
 )

@@ -34,6 +34,7 @@ from tests.sim.test_copied_stores import take_out
 from tests.sim.test_data_that_is_put_right import rescued
 from tests.sim.test_restored_stores import looked, recover
 from tests.sim.test_reverts_and_more import off, on
+from tests.sim.test_set_back import images
 
 if TYPE_CHECKING:
     from eco.core.policy import Policy
@@ -186,6 +187,32 @@ def test_nor_over_a_generation_whose_number_it_has_burnt() -> None:
         await stage.until(healthy("abc"), WELL, "recovered")
 
         assert real.committed.writes() <= serving(stage).committed.writes()
+
+    rehearsed(story)
+
+
+def test_one_late_disk_tells_of_no_second_history_although_its_charter_is_lost() -> None:
+    async def story(stage: Stage) -> None:
+        wipe_all(stage)
+        await stage.until(lambda _: any("/snapshots/00000002/" in key for key in stage.store.objects), WELL, "saved")
+        await stage.until(healthy("abc"), WELL, "recovered")
+        await stage.for_seconds(LONG)
+        late = images(stage)["c"]
+        wipe_all(stage)
+        take_out(stage, "/charters/00000002")
+        await stage.for_seconds(30)
+        await recover(stage, "a")
+        await stage.until(lambda _: any("/snapshots/00000003/" in key for key in stage.store.objects), WELL, "saved")
+        await stage.until(healthy("abc"), WELL, "recovered")
+
+        off(stage)
+        for machine in stage.machines.values():
+            machine.volume.wipe()
+        stage.machines["c"].mount(late)
+        on(stage)
+
+        await stage.until(founded(4), WELL, "recovered")
+        assert "/00000003/" in stage.judge.charters[4].source
 
     rehearsed(story)
 
