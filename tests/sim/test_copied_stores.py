@@ -7,7 +7,6 @@ from dataclasses import replace
 
 import pytest
 
-from eco.errors import Unavailable
 from eco.sim.disk import Volume
 from eco.sim.stage import Stage, healthy
 from tests.sim.stories import (
@@ -120,15 +119,13 @@ def test_no_snapshot_is_restored_over_a_late_volume_where_rosters_have_come_and_
     assert generations(told("abc", story, snapshots_every=20)) == [1]
 
 
-def test_snapshots_are_gone_on_from_once_records_that_lack_charter_and_owner_object_are_moved_away() -> None:
+def test_snapshots_are_gone_on_from_by_an_order_where_the_records_lack_charter_and_owner_object() -> None:
     async def story(stage: Stage) -> None:
         await failover(stage, "/snapshots/")
         take_out(stage, "/cluster.json")
-        with pytest.raises(Unavailable, match=r"has no cluster\.json"):
-            await recover(stage, "f")
-
-        take_out(stage, "/charters/", "/rosters/", "/alive.json")
         stage.judge.obeying = True
+
+        await recover(stage, "f")
 
         await stage.until(healthy("fgh"), WELL, "recovered")
 

@@ -52,6 +52,7 @@ def test_snapshots_of_no_generation_on_record_are_gone_on_from_once_the_records_
 
         await stage.until(healthy("abc"), WELL, "recovered")
         assert [charter.origin for charter in stage.judge.charters.values() if charter.founders] == [Origin.SNAPSHOT]
+        assert "snapshots/00000002/" in stage.judge.charters[3].source
 
     told("abc", story, loses=True)
 
