@@ -322,7 +322,7 @@ class Records:
         if view.disk is None or not view.disk.stamp.registry_id:
             return
         stamp, registry = view.disk.stamp, view.registry
-        ownerless = registry is not None and registry.charters != () and not registry.registry_id
+        ownerless = registry is not None and registry.has_lost_its_id
         if not (view.serving or (ownerless and view.my_charter is not None)):  # the charter of my data says whose it is
             return
         if ownerless and view.group is not None:

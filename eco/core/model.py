@@ -270,6 +270,11 @@ class RegistryView(Struct, frozen=True):
         """Whether the records tell of a cluster, be its charter lost: a sign of life does, and so do rosters."""
         return self.alive.counter > 0 or (not self.charters and self.rostered > 0)
 
+    @property
+    def has_lost_its_id(self) -> bool:
+        """Whether the owner object is gone: it is written before any charter."""
+        return self.charters != () and not self.registry_id
+
 
 class Standing(Enum):
     """How far this node's coming, or its going, has got."""

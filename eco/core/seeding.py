@@ -158,7 +158,7 @@ def _earlier_life(view: View, memory: Memory, policy: Policy) -> str:
         anew = "and say eco recover --accept-data-loss " if registry.sighted else ""
         goes_on = "to go on from its snapshots" if registry.snapshots else f"{anew}to begin an empty cluster"
         return f"{CHARTERLESS}: bring charters/ back, or mount its disks; or, {way_out}, {goes_on}"
-    if registry is not None and registry.charters and not registry.registry_id:
+    if registry is not None and registry.has_lost_its_id:
         return OWNERLESS
     if any(order.accept_data_loss for order in view.orders):
         return unwatched_word(view, memory, policy)

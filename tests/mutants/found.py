@@ -2580,7 +2580,7 @@ FOUND = (
     mutant(
         "found: an empty cluster is tried for ever without the owner object",
         "eco/core/seeding.py",
-        "registry.charters and not registry.registry_id:",
+        "registry.has_lost_its_id:",
         "False:",
         "tests/sim/test_ownerless_stores.py",
     ),

@@ -105,6 +105,11 @@ def wipe(machine: Machine) -> None:
     machine.power_on()
 
 
+def wipe_all(stage: Stage) -> None:
+    for machine in stage.machines.values():
+        wipe(machine)
+
+
 def ask_to_leave(machine: Machine) -> None:
     """`eco leave`; nobody starts its agent again."""
     machine.supervised, agent = False, machine.agent

@@ -29,6 +29,7 @@ from tests.sim.stories import (
     serving,
     sign_of_life,
     wipe,
+    wipe_all,
 )
 from tests.sim.test_copied_stores import take_out
 from tests.sim.test_data_that_is_put_right import rescued
@@ -74,11 +75,6 @@ def rehearsed(story: Story, policy: Policy | None = None) -> Stage:
         await story(stage)
 
     return played(stage, all_of_it, loses=True)
-
-
-def wipe_all(stage: Stage) -> None:
-    for machine in stage.machines.values():
-        wipe(machine)
 
 
 async def outage(stage: Stage, how: str) -> Cluster:

@@ -6,7 +6,7 @@ from eco.core.model import Origin
 from eco.core.seeding import ANEW, OWNERLESS
 from eco.core.sight import Known
 from eco.sim.stage import Stage, healthy
-from tests.sim.stories import LONG, WELL, founded, generations, told, wipe
+from tests.sim.stories import LONG, WELL, founded, generations, told, wipe_all
 from tests.sim.test_copied_stores import take_out
 from tests.sim.test_restored_stores import answer, recover
 
@@ -16,14 +16,12 @@ RECORDS = ("/charters/", "/rosters/", "/orders/", "/alive.json")
 async def lose(stage: Stage, *parts: str) -> None:
     """Generation 2 serves, and is backed up; then every disk is lost, with the owner object and these."""
     await stage.until(lambda _: bool(stage.snapshots), WELL, "backed up")
-    for machine in stage.machines.values():
-        wipe(machine)
+    wipe_all(stage)
     await stage.until(founded(2), WELL, "founded")
     await stage.until(healthy("abc"), WELL, "recovered")
     await stage.until(lambda _: any("/snapshots/00000002/" in key for key in stage.store.objects), WELL, "backed up")
     await stage.for_seconds(30)
-    for machine in stage.machines.values():
-        wipe(machine)
+    wipe_all(stage)
     take_out(stage, "/cluster.json", *parts)
     await stage.for_seconds(LONG)
 
