@@ -153,7 +153,7 @@ class Backups:
         self._wanted, self._standing, self._abroad = False, "", False
         self._doubted: frozenset[Id] = frozenset()
         self._doubted_at: float | None = None
-        self._guarded, self._minded_at = False, -inf
+        self._newly_guarded, self._minded_at = False, -inf
         """Whether authentication was found on, and off in the newest snapshot; and when etcd was asked that."""
         self.passed: Snapshot | None = None
         """As `Upkeep` has it."""
@@ -262,10 +262,10 @@ class Backups:
         """Now and then, the owner asks whether it was turned on since the newest snapshot. A yes lasts one turn."""
         newest = self._newest(view)
         if not mine or newest is None or newest.authentication or not is_behind(newest, _status(view)):
-            self._guarded = False
-        elif self._guarded or self.world.now() - self._minded_at >= self._watched:
+            self._newly_guarded = False
+        elif self._newly_guarded or self.world.now() - self._minded_at >= self._watched:
             self._minded_at = self.world.now()
-            self._guarded = await self.world.api.authenticates(self._urls(view))
+            self._newly_guarded = await self.world.api.authenticates(self._urls(view))
 
     async def _up_to_date(self, view: View) -> MemberStatus:
         """My etcd's status after a linearizable read through it: it has applied all that was acknowledged before."""
@@ -290,7 +290,7 @@ class Backups:
         newest = self._newest(view)
         if newest is not None and self._is_suspect(newest):
             return Take("the members' data differed after the newest was taken")
-        if newest is not None and self._guarded and not newest.authentication:
+        if newest is not None and self._newly_guarded and not newest.authentication:
             return Take("authentication was turned on after the newest")
         former = {voter.member_id for voter in view.former} - self._outlived
         if newest is not None and is_outgrown(newest, status, _voters(view), self._now(), former):
@@ -562,7 +562,7 @@ class Backups:
             told.append(f"snapshots fail on this node: {self._trouble}")
         if missed := self._missed():
             told.append(_late(self._newest(view), missed))
-        may_be_off = self._owner_since is not None and not self._guarded
+        may_be_off = self._owner_since is not None and not self._newly_guarded
         if may_be_off and self._listed is not None and (last := unguarded(self._listed.snapshots)):
             told.append(_OPEN.format(last.key))
         return tuple(told)

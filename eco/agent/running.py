@@ -274,7 +274,7 @@ class Agent:
                 log.warning("The provider cannot be asked: %s.%s", because, _kept(known))
             if self._loop.looker.instance is not None:
                 return self._loop.looker.instance
-            await self._sight()
+            await self._tell_of_my_data()
             await self._rest(pause)
             pause = min(pause * 2, 30.0)
         return None
@@ -288,14 +288,14 @@ class Agent:
                 await mine.begin(self._names(instance), lived=lived, elder=self._elder)
             except (Unavailable, Refused, Corrupt) as trouble:
                 log.warning("This node has no certificate yet: %s. Trying again.", str(trouble).rstrip("."))
-                await self._sight()
+                await self._tell_of_my_data()
                 await self._rest(pause)
                 pause = min(pause * 2, 10.0)
             else:
                 return True
         return mine is None
 
-    async def _sight(self) -> None:
+    async def _tell_of_my_data(self) -> None:
         """The loop may never begin, and the store has to know of my data all the same (decision 56). A directory
         without any is not looked at: that would stamp it."""
         world, looker, places = self._world, self._loop.looker, (MEMBER, "eco/old")

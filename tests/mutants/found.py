@@ -2230,7 +2230,7 @@ FOUND = (
     mutant(
         "found: no snapshot follows when authentication is turned on",
         "eco/agent/backup.py",
-        "self._guarded and not newest.authentication",
+        "self._newly_guarded and not newest.authentication",
         "False",
         "tests/agent/test_agent_backup.py::test_one_follows_when_authentication_is_turned_on_and_etcd_is_asked_no_more",
     ),
@@ -2265,7 +2265,7 @@ FOUND = (
     mutant(
         "found: etcd is said to serve everybody while snapshots fail",
         "eco/agent/backup.py",
-        "is not None and not self._guarded",
+        "is not None and not self._newly_guarded",
         "is not None",
         "tests/agent/test_agent_backup.py::test_etcd_is_not_said_to_serve_everybody_while_it_does_not_and_snapshots_fail",
     ),
