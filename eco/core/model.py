@@ -350,8 +350,8 @@ class ArchiveView(Struct, frozen=True):
     """The snapshots in the store, the best last: by generation, term, consistent index, revision, time.
 
     `condemned` maps the keys of those that cannot be restored from to the reason: they were fetched and found corrupt,
-    or their manifest says nothing of use. They are not among `snapshots`. `lived` is the newest generation that any
-    of them names, condemned or not: every node sees the same one. `unread` are the manifests that the store
+    their manifest says nothing of use, or their data is gone. They are not among `snapshots`. `lived` is the newest
+    generation of any that has both objects: every node sees the same one. `unread` are the manifests that the store
     refuses, or that a newer eco has written, with the reason: those snapshots may be good, and are not among
     `snapshots` either. `reading` are the keys of those that somebody reads just now, to restore or to verify them.
     Where there is no snapshot, `stray` names an object that looks like part of one, if there is any. `misnamed` is one

@@ -8,7 +8,8 @@ Four habits keep it honest:
 * *A list is not all.* Some stores leave the newest objects out of it for a while, so one object names the newest
   manifest.
 * *Nothing is guessed.* A manifest that means nothing or contradicts its name is passed over with one line in the log,
-  and told as condemned. One that the store refuses, or that a newer eco has written, is told as unread.
+  and told as condemned. One that the store refuses, or that a newer eco has written, is told as unread. One whose data
+  is gone is condemned, lest an older snapshot pass for the newest.
 """
 
 from __future__ import annotations
@@ -71,6 +72,12 @@ async def _settled(creating: Awaitable[bool], is_there: Callable[[], Awaitable[b
     return is_new or await is_there()
 
 
+def _hollow(keys: frozenset[str]) -> dict[str, str]:
+    """The data that a manifest tells of and that is not there, with that reason. No crash of ours leaves it so."""
+    gone = sorted(key for key in keys if naming.is_manifest(key) and naming.beside(key) not in keys)
+    return {naming.beside(key): f"the manifest {key} has no data beside it" for key in gone}
+
+
 class Archive:
     """The snapshots of one cluster in a store; `eco.ports.Archive`, and `verify`."""
 
@@ -109,7 +116,9 @@ class Archive:
         reading = frozenset(key for key, since in self._readers(keys).values() if self._now() - since < ORPHANED)
         condemned = {**broken, **self._condemned}
         view = ArchiveView(tuple(good), condemned, lived, unread=unread, reading=reading, misnamed=misnamed)
-        return view if good else replace(view, stray=self._stray(keys))
+        if not good:
+            return replace(view, stray=self._stray(keys))
+        return replace(view, condemned=_hollow(keys) | condemned)
 
     def _stray(self, keys: frozenset[str]) -> str:
         """The last object that may be part of a snapshot, and belongs to no manifest that was read."""

@@ -6,6 +6,8 @@ last; revisions and times alone are no such order, as a reseed may go back in bo
 
 from __future__ import annotations
 
+import re
+from contextlib import suppress
 from datetime import UTC, datetime
 from typing import TYPE_CHECKING
 
@@ -16,6 +18,8 @@ if TYPE_CHECKING:
 
 SEE = "`eco snapshot list` shows what there is"
 SUFFIXES = (".db.zst", ".json", "_etcd.backup")
+_ZONED_DAY = re.compile(r"\s*\d{4}-?\d\d-?\d\d[+-]")
+"""`fromisoformat` lets any character part day and hour, and reads `2026-03-01+01:00` as one o'clock."""
 
 
 def name_of(snapshot: Snapshot) -> str:
@@ -38,11 +42,11 @@ def taken(snapshot: Snapshot) -> datetime | None:
 
 def instant(text: str) -> datetime:
     """`2026-03-01T14:30`, `2026-03-01 14:30:05+01:00`, `2026-03-01`; UTC without a zone. Raises `ValueError`."""
-    try:
-        return _aware(datetime.fromisoformat(text.strip()))
-    except ValueError:
-        example = "2026-03-01T14:30, which is UTC, or 2026-03-01T14:30+01:00"
-        raise ValueError(f"{text} is not a time; write one such as {example}") from None
+    if not _ZONED_DAY.match(text):
+        with suppress(ValueError):
+            return _aware(datetime.fromisoformat(text.strip()))
+    example = "2026-03-01T14:30, which is UTC, or 2026-03-01T14:30+01:00"
+    raise ValueError(f"{text} is not a time; write one such as {example}")
 
 
 def newest(view: ArchiveView) -> Snapshot:

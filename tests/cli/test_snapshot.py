@@ -242,6 +242,18 @@ async def test_an_older_one_is_not_verified_in_the_place_of_the_newest(
     assert (await eco("snapshot", "verify", "n-early", "--config", config)).exit_code == 0
 
 
+async def test_nor_in_the_place_of_one_whose_data_is_gone(eco: Eco, config: Path) -> None:
+    (config.parent / "store/test" / (await listed(config))[-1].key).unlink()
+
+    newest = await eco("snapshot", "verify", "--config", config)
+    every = await eco("snapshot", "verify", "--all", "--config", config)
+    restored = await eco("snapshot", "restore", "--newest", "--raw", config.parent / "db", "--config", config)
+
+    assert (newest.exit_code, every.exit_code, restored.exit_code) == (1, 1, 0)
+    for said in newest.stdout, every.stdout, restored.stderr:
+        assert "n-late.json has no data beside it" in said
+
+
 async def test_a_snapshot_without_its_data_cannot_be_verified(eco: Eco, config: Path) -> None:
     (config.parent / "store/n9_0000000000000003_etcd.backup").chmod(0)
     if os.geteuid() == 0:
@@ -303,6 +315,28 @@ async def test_the_originals_backup_can_be_restored_from(
 
     assert result.exit_code == 0, result.stderr
     assert await value_in(to, etcd_binaries, place) == "late"
+
+
+@pytest.mark.parametrize("named", [1, 9])
+async def test_of_the_originals_backup_the_revision_is_told_that_it_holds(eco: Eco, config: Path, named: int) -> None:
+    store = config.parent / "store"
+    (store / "n9_0000000000000003_etcd.backup").rename(store / f"n9_{named:016x}_etcd.backup")
+
+    result = await eco("snapshot", "restore", "n9", "--raw", config.parent / "db", "--config", config)
+
+    assert "as it was at revision 3," in result.stdout
+
+
+@pytest.mark.parametrize("how", ["--to", "--raw"])
+async def test_nothing_after_the_revision_is_restored_whatever_a_name_says(eco: Eco, config: Path, how: str) -> None:
+    store = config.parent / "store"
+    (store / "n9_0000000000000003_etcd.backup").rename(store / "n9_0000000000000001_etcd.backup")
+
+    result = await eco("snapshot", "restore", "--revision", "1", how, config.parent / "new", "--config", config)
+
+    assert result.exit_code == 1
+    assert "holds revision 3" in result.stderr
+    assert sorted(path.name for path in config.parent.iterdir()) == ["eco.yaml", "store"]
 
 
 @pytest.mark.parametrize(("flags", "said"), [((), "was raised from 3 to"), (("--keep-revisions",), "is 3, as it was")])
@@ -381,6 +415,39 @@ async def test_an_empty_directory_may_be_there(eco: Eco, config: Path) -> None:
 
     assert result.exit_code == 0, result.stderr
     assert (config.parent / "empty/member").is_dir()
+
+
+async def test_an_empty_directory_is_filled_and_not_replaced(eco: Eco, config: Path) -> None:
+    """It may be a mount point, or all that its owner can write to."""
+    to = config.parent / "volume"
+    to.mkdir()
+    before = to.stat().st_ino, to.parent.stat().st_mtime_ns
+
+    result = await eco("snapshot", "restore", "--newest", "--to", to, "--config", config)
+
+    assert result.exit_code == 0, result.stderr
+    assert (to.stat().st_ino, to.parent.stat().st_mtime_ns) == before
+    assert [path.name for path in to.iterdir()] == ["member"]
+
+
+async def test_what_a_killed_restore_has_left_is_not_in_the_way_of_the_next(eco: Eco, config: Path) -> None:
+    to = config.parent / "volume"
+    (to / ".eco-restore.killed").mkdir(parents=True)
+
+    result = await eco("snapshot", "restore", "--newest", "--to", to, "--config", config)
+
+    assert result.exit_code == 0, result.stderr
+    assert sorted(path.name for path in to.iterdir()) == [".eco-restore.killed", "member"]
+
+
+async def test_a_file_that_is_there_by_the_end_of_the_download_is_not_overwritten(eco: Eco, config: Path) -> None:
+    (config.parent / "there").write_text("precious")
+    unseen_at_first = config.parent / "new/../there"
+
+    result = await eco("snapshot", "restore", "--newest", "--raw", unseen_at_first, "--config", config)
+
+    assert (config.parent / "there").read_bytes() == b"precious"
+    assert (result.exit_code, "nothing is overwritten" in result.stderr) == (1, True)
 
 
 async def test_of_a_corrupt_snapshot_nothing_is_left_behind(eco: Eco, config: Path) -> None:

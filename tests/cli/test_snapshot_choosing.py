@@ -108,6 +108,12 @@ def test_what_is_no_time_is_said_with_an_example(text: str) -> None:
         choosing.instant(text)
 
 
+@pytest.mark.parametrize("text", ["2026-03-01+01:00", "2026-03-01-05:00", "20260301+0100"])
+def test_the_zone_of_a_day_is_not_taken_for_its_hour(text: str) -> None:
+    with pytest.raises(ValueError, match="is not a time"):
+        choosing.instant(text)
+
+
 @given(st.text(max_size=40))
 def test_any_text_is_a_time_with_a_zone_or_none_at_all(text: str) -> None:
     try:

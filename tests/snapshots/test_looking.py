@@ -139,12 +139,12 @@ async def test_a_manifest_that_means_nothing_is_passed_over_with_one_line(
     for _ in range(2):
         view = await vault.archive.look()
         assert view.snapshots == (good,)
-        assert sorted(view.condemned) == [manifest, naming.manifest_key(huge.key)]
+        assert sorted(view.condemned) == [manifest, lost.key, naming.manifest_key(huge.key)]
     assert len(caplog.records) == 2
     assert f"A snapshot is passed over: the manifest {manifest} is malformed" in caplog.text
 
     del vault.store.objects[f"prod/{manifest}"]
-    assert list((await vault.archive.look()).condemned) == [naming.manifest_key(huge.key)]
+    assert list((await vault.archive.look()).condemned) == [lost.key, naming.manifest_key(huge.key)]
 
 
 async def test_a_manifest_in_anothers_place_is_passed_over(vault: Vault) -> None:

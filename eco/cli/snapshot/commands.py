@@ -195,12 +195,18 @@ async def _restore(config: Config, wanted: _Wanted, target: restoring.Target, *,
             _passed_over(view)
         with bars() as bar:
             if target.identity is None:
-                await restoring.to_file(opened, chosen, target.path, bar)
-                return chosen, f"the database as it was at revision {chosen.revision}, without a trailing hash"
+                return chosen, await restoring.to_file(opened, chosen, target.path, bar, until=wanted.revision)
             binaries = install.find(binary)
             beyond = max(each.revision for each in view.snapshots) if bump else None  # clients have seen later ones
             made = restoring.to_directory(
-                opened, chosen, target.path, target.identity, bar, beyond=beyond, binaries=binaries
+                opened,
+                chosen,
+                target.path,
+                target.identity,
+                bar,
+                until=wanted.revision,
+                beyond=beyond,
+                binaries=binaries,
             )
             return chosen, await made
 

@@ -1,7 +1,8 @@
 """A snapshot into a data directory for any etcd, or into a file for `etcdutl`.
 
-Everything is made beside the place where it is to be, and renamed into it when it is whole: a download
-that breaks off, or Ctrl-C, leaves nothing that looks like data.
+Everything is made in a hidden directory, and renamed into its place when it is whole: a download that breaks
+off, or Ctrl-C, leaves nothing that looks like data. A directory that is there already is filled and not replaced:
+it may be a mount point, or all that its owner can write to.
 """
 
 from __future__ import annotations
@@ -16,8 +17,12 @@ from urllib.parse import urlsplit
 from msgspec import Struct
 
 from eco.cli.snapshot.bars import staged
+from eco.core.model import MEMBER
 from eco.errors import Refused
+from eco.etcd import bolt
 from eco.etcd.durable import Durable, explained
+from eco.snapshots.choosing import name_of
+from eco.snapshots.stages import in_thread
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -29,6 +34,8 @@ if TYPE_CHECKING:
 
 PEER_URL = "http://localhost:2380"
 """etcd's own default, as `default` is of its name: then `etcd --data-dir DIR` is enough to start it."""
+DRAFT = ".eco-restore."
+"""How the hidden directory's name begins. One that a killed restore has left is in nobody's way."""
 
 
 def is_url(text: str) -> bool:
@@ -58,7 +65,7 @@ class Target(Struct, frozen=True):
     def check(self) -> None:
         """Raise `Refused` unless nothing is there yet but an empty directory for a directory."""
         is_directory = self.path.is_dir() and not self.path.is_symlink() and self.identity is not None
-        if is_directory and not any(self.path.iterdir()):
+        if is_directory and all(each.name.startswith(DRAFT) for each in self.path.iterdir()):
             return
         if self.path.exists() or self.path.is_symlink():
             what = "is not empty" if is_directory else "is there already"
@@ -84,16 +91,18 @@ async def to_directory(  # noqa: PLR0913 -- a restore has that many parts
     identity: Identity,
     bar: Bar,
     *,
+    until: int | None,
     beyond: int | None,
     binaries: Binaries,
 ) -> str:
     """Fetch, verify, restore; the sentence that says what became of the revisions. They are raised from `beyond` on,
-    and kept without. Raises `EcoError`."""
+    and kept without. It holds no revision after `until`. Raises `EcoError`."""
     from eco.etcd.restore import restore  # noqa: PLC0415  # for this alone
 
-    with _beside(to) as work:
+    is_there = await in_thread(to.is_dir)
+    with _draft(to if is_there else to.parent) as work:
         database, data = work / "db", work / "data"
-        await archive.fetch(snapshot, database, bar("download"))
+        await _fetched(archive, snapshot, database, bar, until)
         restored = await restore(
             database,
             data,
@@ -106,24 +115,37 @@ async def to_directory(  # noqa: PLR0913 -- a restore has that many parts
             draft=True,
             progress=staged(bar),
         )
-        Durable().rename("restore", data, to)
+        made, place = (restored.member, to / MEMBER) if is_there else (data, to)
+        Durable().rename("restore", made, place)
     return restored.because
 
 
-async def to_file(archive: Archive, snapshot: Snapshot, to: Path, bar: Bar) -> None:
-    """Fetch and verify the database alone. Raises `EcoError`."""
-    with _beside(to) as work:
-        await archive.fetch(snapshot, work / "db", bar("download"))
+async def to_file(archive: Archive, snapshot: Snapshot, to: Path, bar: Bar, *, until: int | None) -> str:
+    """Fetch and verify the database alone, as `to_directory` does; the sentence that says what it is."""
+    with _draft(to.parent) as work:
+        revision = await _fetched(archive, snapshot, work / "db", bar, until)
         durable = Durable()
         durable.settle("fetch", work)
+        Target(to, None).check()  # a download takes long, and a rename replaces a file
         durable.rename("fetch", work / "db", to)
+    return f"the database as it was at revision {revision}, without a trailing hash"
+
+
+async def _fetched(archive: Archive, snapshot: Snapshot, into: Path, bar: Bar, until: int | None) -> int:
+    """The revision that it holds, which the name of one of the original operator's does not tell for certain."""
+    await archive.fetch(snapshot, into, bar("download"))
+    revision = (await in_thread(bolt.read, into)).revision
+    if until is not None and revision > until:
+        more = f"{name_of(snapshot)} holds revision {revision}, more than its name says"
+        raise Refused(f"{more}: ask for a revision before {snapshot.revision}, or for this one by its name")
+    return revision
 
 
 @contextmanager
-def _beside(to: Path) -> Iterator[Path]:
-    """A private directory on the file system of `to`, which ends with the block."""
-    with explained(to.parent):
-        to.parent.mkdir(parents=True, exist_ok=True)
-        scratch = tempfile.TemporaryDirectory(prefix=f".{to.name}.", dir=to.parent)
+def _draft(within: Path) -> Iterator[Path]:
+    """A private directory in this one, which ends with the block."""
+    with explained(within):
+        within.mkdir(parents=True, exist_ok=True)
+        scratch = tempfile.TemporaryDirectory(prefix=DRAFT, dir=within)
     with scratch as work:
         yield Path(work)
