@@ -34,6 +34,8 @@ def main() -> int:
         from eco.cli.running import run  # noqa: PLC0415  # the short way pays for nothing else
 
         return run(wanted, told)
+    if arguments[:1] == ("snapshot",):
+        _unwind_on(signal.SIGTERM, signal.SIGHUP)
     try:
         from eco.cli.app import parser  # noqa: PLC0415  # 100 ms of parser that `run` must not pay
 
@@ -41,3 +43,11 @@ def main() -> int:
     except KeyboardInterrupt:  # before the parser is there to handle it
         return INTERRUPTED
     return 0
+
+
+def _unwind_on(*numbers: signal.Signals) -> None:
+    """End as by Ctrl-C, through every `finally`: a snapshot that is read lies on the disk, decrypted. What is ignored
+    stays so (`nohup`)."""
+    for number in numbers:
+        if signal.getsignal(number) is signal.SIG_DFL:
+            signal.signal(number, lambda number, _: sys.exit(128 + number))

@@ -9,7 +9,7 @@ Four habits keep it honest:
   manifest.
 * *Nothing is guessed.* A manifest that means nothing or contradicts its name is passed over with one line in the log,
   and told as condemned. One that the store refuses, or that a newer eco has written, is told as unread. One whose data
-  is gone is condemned, lest an older snapshot pass for the newest.
+  is gone is condemned where an older snapshot would else pass for the newest.
 """
 
 from __future__ import annotations
@@ -118,7 +118,7 @@ class Archive:
         view = ArchiveView(tuple(good), condemned, lived, unread=unread, reading=reading, misnamed=misnamed)
         if not good:
             return replace(view, stray=self._stray(keys))
-        return replace(view, condemned=_hollow(keys) | condemned)
+        return replace(view, condemned=view.above(_hollow(keys)) | condemned)
 
     def _stray(self, keys: frozenset[str]) -> str:
         """The last object that may be part of a snapshot, and belongs to no manifest that was read."""

@@ -8,8 +8,12 @@ import json
 import os
 import re
 import shutil
+import signal
+import sys
 from contextlib import aclosing
 from datetime import UTC, datetime
+from functools import partial
+from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 import pytest
@@ -26,11 +30,10 @@ from eco.snapshots.choosing import name_of
 from eco.status.http import Response, serve
 from snapshot.file import FileStore
 from tests.cli.conftest import FakeAgent, configure
-from tests.etcd.servers import Server, founders, output, serving
+from tests.etcd.servers import Server, founders, output, serving, until
 
 if TYPE_CHECKING:
     from collections.abc import AsyncGenerator
-    from pathlib import Path
 
     from eco.core.model import Snapshot
     from eco.etcd.install import Binaries
@@ -430,14 +433,41 @@ async def test_an_empty_directory_is_filled_and_not_replaced(eco: Eco, config: P
     assert [path.name for path in to.iterdir()] == ["member"]
 
 
-async def test_what_a_killed_restore_has_left_is_not_in_the_way_of_the_next(eco: Eco, config: Path) -> None:
+@pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM, signal.SIGHUP])
+async def test_a_restore_that_is_told_to_end_leaves_nothing_behind(
+    config: Path, etcd_binaries: Binaries, number: signal.Signals
+) -> None:
+    """Neither the database in clear, nor the mark that keeps retention from its generation."""
+    tools, to, begun = config.parent / "bin", config.parent / "volume", config.parent / "begun"
+    tools.mkdir()
+    to.mkdir()
+    (tools / "etcd").symlink_to(etcd_binaries.etcd)
+    endless = f'[ "$1" = version ] && exec {etcd_binaries.etcdutl} "$@"; touch {begun}; exec tail -f /dev/null'
+    (tools / "etcdutl").write_text(f"#!/bin/sh\n{endless}\n")
+    (tools / "etcdutl").chmod(0o755)
+    path = config.with_name("endless.yaml")
+    path.write_text((await asyncio.to_thread(config.read_text)).replace(str(etcd_binaries.etcd), str(tools / "etcd")))
+    command = ["snapshot", "restore", "--newest", "--to", str(to), "--config", str(path)]
+    heeding = partial(signal.signal, number, signal.SIG_DFL)  # the tests may run in the background, or under nohup
+    restore = await asyncio.create_subprocess_exec(Path(sys.executable).with_name("eco"), *command, preexec_fn=heeding)
+    await until(partial(asyncio.to_thread, begun.exists), 60, "the restore has begun")
+
+    restore.send_signal(number)
+
+    assert await restore.wait() == 128 + number
+    assert list(to.iterdir()) == []
+    assert not (await Archive(FileStore(config.parent / "store"), "test").look()).reading
+
+
+@pytest.mark.parametrize("left", [".eco-restore.killed", "lost+found"])
+async def test_what_a_killed_restore_or_mkfs_has_left_is_not_in_the_way(eco: Eco, config: Path, left: str) -> None:
     to = config.parent / "volume"
-    (to / ".eco-restore.killed").mkdir(parents=True)
+    (to / left).mkdir(parents=True)
 
     result = await eco("snapshot", "restore", "--newest", "--to", to, "--config", config)
 
     assert result.exit_code == 0, result.stderr
-    assert sorted(path.name for path in to.iterdir()) == [".eco-restore.killed", "member"]
+    assert sorted(path.name for path in to.iterdir()) == [left, "member"]
 
 
 async def test_a_file_that_is_there_by_the_end_of_the_download_is_not_overwritten(eco: Eco, config: Path) -> None:

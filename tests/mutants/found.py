@@ -2664,7 +2664,7 @@ FOUND = (
     mutant(
         "found: by hand: a manifest without data is not told of",
         "eco/snapshots/archive.py",
-        "_hollow(keys) | condemned",
+        "view.above(_hollow(keys)) | condemned",
         "condemned",
         "tests/cli/test_snapshot.py::test_nor_in_the_place_of_one_whose_data_is_gone",
     ),
@@ -2695,5 +2695,12 @@ FOUND = (
         "not _ZONED_DAY.match(text)",
         "True",
         "tests/cli/test_snapshot_choosing.py::test_the_zone_of_a_day_is_not_taken_for_its_hour",
+    ),
+    mutant(
+        "found: by hand: SIGTERM leaves a restore's draft",
+        "eco/cli/__init__.py",
+        'arguments[:1] == ("snapshot",)',
+        "False",
+        "tests/cli/test_snapshot.py::test_a_restore_that_is_told_to_end_leaves_nothing_behind",
     ),
 )

@@ -147,6 +147,16 @@ async def test_a_manifest_that_means_nothing_is_passed_over_with_one_line(
     assert list((await vault.archive.look()).condemned) == [lost.key, naming.manifest_key(huge.key)]
 
 
+async def test_data_that_is_gone_is_missed_until_there_is_a_newer_snapshot(vault: Vault) -> None:
+    _, lost = [put(vault.store, snapshot(revision)) for revision in (1, 2)]
+    del vault.store.objects[f"prod/{lost.key}"]
+    assert list((await vault.archive.look()).condemned) == [lost.key]
+
+    put(vault.store, snapshot(3))
+
+    assert not (await vault.archive.look()).condemned
+
+
 async def test_a_manifest_in_anothers_place_is_passed_over(vault: Vault) -> None:
     mine = put(vault.store, snapshot(1))
     elsewhere = snapshot(2)

@@ -65,7 +65,7 @@ class Target(Struct, frozen=True):
     def check(self) -> None:
         """Raise `Refused` unless nothing is there yet but an empty directory for a directory."""
         is_directory = self.path.is_dir() and not self.path.is_symlink() and self.identity is not None
-        if is_directory and all(each.name.startswith(DRAFT) for each in self.path.iterdir()):
+        if is_directory and all(each.name.startswith((DRAFT, "lost+found")) for each in self.path.iterdir()):
             return
         if self.path.exists() or self.path.is_symlink():
             what = "is not empty" if is_directory else "is there already"
