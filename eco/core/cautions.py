@@ -25,6 +25,7 @@ def cautioned(view: View, memory: Memory, policy: Policy) -> Cautions:
     told = memory.cautions
     return Cautions(
         stored=_stored(view, told),
+        has_data=_has_data(view, told),
         last_learners=tuple(sorted(map(view.name_of, view.learners))) if view.quorum_seen else told.last_learners,
         offered=_offered(view, told),
         elsewhere=(view.elsewhere or told.elsewhere) if view.charter is None else (),
@@ -42,6 +43,14 @@ def _stored(view: View, told: Cautions) -> str:
     if view.charter is not None:
         return f"{CHARTER} {view.charter.number}"
     return told.stored or ("snapshots" if view.registry is not None and view.registry.snapshots else "")
+
+
+def _has_data(view: View, told: Cautions) -> bool:
+    """Only records with a charter take it back, beside a directory that can be read."""
+    if view.disk is None:
+        return told.has_data
+    seen = view.holding is not Holding.EMPTY if view.registry is not None else not view.blank
+    return seen or (told.has_data and view.charter is None)
 
 
 def _offered(view: View, told: Cautions) -> tuple[DataSet, ...]:

@@ -58,6 +58,8 @@ class Cautions(Struct, frozen=True):
 
     stored: str = ""
     """What the store was seen to have of a cluster, in words: its newest charter, else snapshots."""
+    has_data: bool = False
+    """Data of mine may lie somewhere: by the records as they were last read, or by what my directory has held since."""
     last_learners: tuple[str, ...] = ()
     """The names of the learners when a quorum was last seen to serve."""
     offered: tuple[DataSet, ...] = ()

@@ -912,6 +912,9 @@ class Report(Struct, frozen=True):
     """The counter of the sign of life that it has just read in its store, and who wrote that."""
     parted: tuple[str, ...] = ()
     """Whom it has seen to look at another copy of the store."""
+    blank: bool = False
+    """Its directory is empty and has had no role, and it knows of no data of its own elsewhere: if it is `LATE`, then
+    only as it cannot ask the store."""
     stored: str = ""
     """What it has seen of a cluster in its store, while it holds no data: no empty one is born beside it."""
     ever_committed: int = 0

@@ -1063,9 +1063,15 @@ class View:
             return Holding.LATE
         if self.disk.data is not Data.ABSENT:
             return Holding.DAMAGED if self.spoiled else Holding.HOLDING
-        if self.disk.stamp.started or self.disk.stamp.join is not None or self.disk.stamp.swapping:
-            return Holding.LATE
-        return Holding.EMPTY if self.registry is not None and self._volume_expected else Holding.LATE
+        return Holding.EMPTY if self.blank and self.registry is not None and self._volume_expected else Holding.LATE
+
+    @property
+    def blank(self) -> bool:
+        """My directory is empty, and was never given a role."""
+        disk = self.disk
+        if disk is None or disk.data is not Data.ABSENT or isinstance(self.o.process, Running):
+            return False
+        return not (disk.stamp.started or disk.stamp.join is not None or disk.stamp.swapping)
 
     @cached_property
     def _volume_expected(self) -> bool:
@@ -1445,10 +1451,10 @@ def authority(instance: Instance) -> str:
 
 
 def _misses_its_volume(report: Report) -> bool:
-    """Whether a peer has records by which its data lies on a volume that is not mounted, or cannot ask them again.
+    """Whether a peer has records by which its data lies on a volume that is not mounted, or had when it last read them.
     Mine may be an older copy, and know nobody of its name, or a voter that is gone."""
     roleless = not (report.generation or report.member_id or report.joins or report.side)
-    return report.holding is Holding.LATE and roleless and report.stored != ""
+    return report.holding is Holding.LATE and roleless and report.stored != "" and not report.blank
 
 
 def _went_back(charter: Charter) -> bool:
@@ -1463,7 +1469,7 @@ def _told(report: Report, voter: Voter, *, comes: bool) -> Evidence:
         return Evidence.FORFEITED
     same = report.incarnation == voter.incarnation or (not voter.incarnation and report.member_id == voter.member_id)
     its_log = same or report.member_id == voter.member_id != ""  # a data set whose stamp was lost has got another one
-    match report.holding:
+    match Holding.EMPTY if report.blank else report.holding:  # whether that is its volume, my records tell, too
         case Holding.RUNNING:
             return Evidence.ALIVE if its_log else Evidence.UNKNOWN
         case Holding.HOLDING:

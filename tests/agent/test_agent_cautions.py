@@ -24,6 +24,7 @@ if TYPE_CHECKING:
 HOLDING, WIPED = scene(mine(), {}), scene(bare(), {})
 TOLD = Cautions(
     stored="snapshots",
+    has_data=True,
     last_learners=("d",),
     offered=(DataSet("d", MEMBER, 3, "id", 2, 70),),
     elsewhere=("b",),

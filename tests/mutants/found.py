@@ -2620,13 +2620,6 @@ FOUND = (
         "tests/sim/test_copied_stores.py::test_so_it_is_where_the_copy_knows_their_names_from_voters_whose_volumes_are_deleted",
     ),
     mutant(
-        "found: strays: a late volume is not awaited while its store is down",
-        "eco/core/view.py",
-        'roleless and report.stored != ""',
-        "roleless and report.newest > 0",
-        "tests/sim/test_copied_stores.py::test_they_are_still_awaited_while_that_store_is_down",
-    ),
-    mutant(
         "found: drill: a later term outranks what was committed beside it",
         "eco/core/survivors.py",
         "if term < source.term and",
@@ -2702,5 +2695,33 @@ FOUND = (
         'arguments[:1] == ("snapshot",)',
         "False",
         "tests/cli/test_snapshot.py::test_a_restore_that_is_told_to_end_leaves_nothing_behind",
+    ),
+    mutant(
+        "found: strays: a late volume is not awaited while its store is down",
+        "eco/core/cautions.py",
+        " or (told.has_data and view.charter is None)",
+        "",
+        "tests/sim/test_copied_stores.py::test_they_are_still_awaited_while_that_store_is_down",
+    ),
+    mutant(
+        "found: blank: who has seen the store once may miss a volume",
+        "eco/core/view.py",
+        " and not report.blank",
+        "",
+        "tests/sim/test_nodes_without_the_store.py::test_a_new_machine_without_the_store_holds_no_recovery_up",
+    ),
+    mutant(
+        "found: blank: a voter needs the store to be wiped",
+        "eco/core/view.py",
+        "Holding.EMPTY if report.blank else report.holding",
+        "report.holding",
+        "tests/sim/test_nodes_without_the_store.py::test_nor_does_a_voter_that_is_wiped",
+    ),
+    mutant(
+        "found: blank: a volume that goes under a running agent is not missed",
+        "eco/core/cautions.py",
+        "view.holding is not Holding.EMPTY if view.registry is not None else not view.blank",
+        "view.holding is Holding.LATE and view.registry is not None",
+        "tests/sim/test_nodes_without_the_store.py::test_so_does_one_whose_volume_goes_under_its_running_agent",
     ),
 )

@@ -1,0 +1,126 @@
+"""Every disk is lost, and one node does not reach the store. The others have the records, and judge its empty directory
+by them, unless its own have told it better."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+import pytest
+
+from eco.sim.disk import Volume
+from eco.sim.stage import Stage, healthy
+from tests.sim.stories import BORN, LONG, SEED, WELL, destroy, generations, mount_late, played, told, wipe, wipe_all
+from tests.sim.test_copied_stores import moved_first
+from tests.sim.test_restored_stores import replaced
+
+
+async def backed_up(stage: Stage) -> None:
+    await stage.until(lambda _: bool(stage.snapshots), WELL, "backed up")
+
+
+async def recovered_without(stage: Stage, name: str, *, has_seen: bool) -> None:
+    """This node is cut off from the store, before or after its first look, until the others serve."""
+    if has_seen:
+        agent = stage.machines[name].agent
+        assert agent is not None
+        await stage.until(lambda _: agent.loop.memory.cautions.stored != "", WELL, "seen")
+    stage.store.cut = {name}
+    assert generations(stage) == [1]
+    await stage.until(healthy(sorted(set(stage.machines) - {name})), WELL, "recovered")
+
+    stage.store.cut = set()
+    await stage.until(healthy(sorted(stage.machines)), WELL, "whole")
+
+
+@pytest.mark.parametrize("has_seen", [False, True])
+def test_a_new_machine_without_the_store_holds_no_recovery_up(*, has_seen: bool) -> None:
+    async def story(stage: Stage) -> None:
+        await backed_up(stage)
+        destroy(stage, "abc")
+        for each in "def":
+            stage.add(each).start_agent()
+
+        await recovered_without(stage, "f", has_seen=has_seen)
+
+    assert generations(told("abc", story, snapshots_every=20, loses=True)) == [1, 2]
+
+
+@pytest.mark.parametrize("name", ["a", "c"])
+def test_nor_does_a_voter_that_is_wiped(name: str) -> None:
+    async def story(stage: Stage) -> None:
+        await backed_up(stage)
+        wipe_all(stage)
+
+        await recovered_without(stage, name, has_seen=False)
+
+    assert generations(told("abc", story, snapshots_every=20, loses=True)) == [1, 2]
+
+
+def test_nor_one_whose_volume_is_deleted() -> None:
+    stage = Stage(SEED, "abc", snapshots_every=20)
+    stage.provider.claims = True
+
+    async def story() -> None:
+        stage.start()
+        await stage.until(healthy("abc"), BORN, "born")
+        await backed_up(stage)
+        for name in "abc":
+            stage.take_away(name, gone=False)
+            stage.add(name, Volume(f"new-{name}")).start_agent()
+
+        await recovered_without(stage, "c", has_seen=True)
+
+    assert generations(played(stage, story, loses=True)) == [1, 2]
+
+
+@pytest.mark.parametrize("why", ["late", "paused"])
+def test_a_voter_without_the_store_is_awaited_where_its_data_may_come_back(why: str) -> None:
+    async def story(stage: Stage) -> None:
+        await backed_up(stage)
+        stage.store.cut, last = {"c"}, stage.machines["c"]
+        for name in "ab":
+            wipe(stage.machines[name])
+        if why == "late":
+            mount_late(last)
+        else:
+            wipe(last)
+            last.set_paused(paused=True)
+
+        await stage.for_seconds(2 * LONG)
+
+        assert "a: RESEEDING: awaiting c" in stage.scene()
+
+    assert generations(told("abc", story, snapshots_every=20, loses=True)) == [1]
+
+
+def test_who_has_read_that_it_misses_its_volume_knows_it_after_a_reboot_without_the_store() -> None:
+    async def story(stage: Stage) -> None:
+        late = await moved_first(stage, await replaced(stage))
+
+        stage.store.down = "503"
+        for name in late:
+            stage.machines[name].lose_power()
+            stage.machines[name].power_on()
+        await stage.for_seconds(2 * LONG)
+
+        assert "d: RESEEDING: awaiting e and f" in stage.scene()
+
+    assert generations(told("abc", story, snapshots_every=20, loses=True)) == [1]
+
+
+def test_so_does_one_whose_volume_goes_under_its_running_agent() -> None:
+    async def story(stage: Stage) -> None:
+        copy, first = await replaced(stage), stage.machines["d"]
+        await stage.for_seconds(30)
+        first.store, stage.store.down = replace(stage.store, objects=copy), "503"
+
+        wipe(first)
+        for name in "ef":
+            machine = stage.machines[name]
+            machine.kill_etcd()
+            machine.volume = Volume(f"root-{name}")
+        await stage.for_seconds(2 * LONG)
+
+        assert "d: RESEEDING: awaiting e and f" in stage.scene()
+
+    assert generations(told("abc", story, snapshots_every=20, loses=True)) == [1]
