@@ -136,6 +136,12 @@ def snapshots(fleet: Fleet, *, unfinished: bool = False) -> list[Path]:
     return [file for file in files if unfinished or file.with_suffix("").with_suffix(".json").exists()]
 
 
+def manifests(fleet: Fleet) -> dict[Path, dict[str, Any]]:
+    """What the manifest of every snapshot in the store says, by its file."""
+    files = (file.with_suffix("").with_suffix(".json") for file in snapshots(fleet))
+    return {file: json.loads(file.read_text()) for file in files}
+
+
 def lead(fleet: Fleet, node: Node) -> None:
     """Have this node lead."""
     leader = fleet.leader()

@@ -11,7 +11,7 @@ import yaml
 
 from tests.e2e.harness import Node, environment
 from tests.e2e.patience import eventually, throughout
-from tests.e2e.recovery import QUICK, destroy, power_off, revive, snapshots, unclaimed
+from tests.e2e.recovery import QUICK, destroy, lead, manifests, power_off, revive, snapshots, unclaimed
 from tests.e2e.test_etcd_upgrades import NEW, OLD, binary
 from tests.e2e.test_reverted_machines import BEGINS, WELL, revert, take
 
@@ -192,6 +192,51 @@ def test_a_drill_that_is_copied_back_is_not_restored_over_the_real_logs(
     fleet["a"].explains("move snapshots/00000002/ out of the store", WELL)
     unclaimed(fleet, 5)
     shutil.rmtree(snapshots(fleet)[-1].parent)
+
+    fleet.healthy(WELL)
+    assert len(fleet["a"].etcd.everything("k/")) == 200
+
+
+@pytest.mark.long
+def test_a_later_term_of_a_drill_does_not_outrank_the_real_log(new_fleet: Callable[..., Fleet], tmp_path: Path) -> None:
+    """The drill runs on copies of the disks, and founds nothing: its snapshot is of the real generation and cluster."""
+    fleet = new_fleet(extra=QUICK)
+    everybody = fleet.nodes.values()
+    fleet.start()
+    fleet.healthy(BEGINS)
+    power_off(everybody)
+    for node in everybody:
+        take(node)
+    real = shutil.copytree(fleet.store, tmp_path / "real")
+    fleet.start()
+    fleet.healthy(BEGINS)
+    for _ in range(10):
+        lead(fleet, fleet.followers()[0])
+    fleet.leader().ask("snapshot")
+    power_off(everybody)
+    theirs, told = max(manifests(fleet).items(), key=lambda each: each[1]["term"])
+    drill = fleet.store.rename(tmp_path / "drill")
+    real.rename(fleet.store)
+    for node in everybody:
+        revert(node)
+    fleet.start()
+    fleet.healthy(BEGINS)
+    write(fleet)
+    standing = fleet.leader().etcd.standing()
+    assert standing.term < told["term"]
+    assert standing.raft_index > told["consistent_index"]
+
+    lost = fleet.followers()
+    power_off(everybody)
+    destroy(lost)
+    theirs.parent.mkdir(parents=True, exist_ok=True)
+    files = (drill / theirs.parent.relative_to(fleet.store)).glob(f"{theirs.stem}.*")
+    copied = [file.rename(theirs.with_name(file.name)) for file in files]
+    fleet.start()
+    fleet["a"].explains(f"committed in term {standing.term} .*{theirs.stem}.db.zst and its manifest out of", WELL)
+    unclaimed(fleet, 5)
+    for file in copied:
+        file.unlink()
 
     fleet.healthy(WELL)
     assert len(fleet["a"].etcd.everything("k/")) == 200
