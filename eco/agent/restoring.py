@@ -279,7 +279,7 @@ class Restoring:
 
         place = await in_thread("clearing", self._data.side, job.side.number)
         await in_thread("looking at the disk", self._check_space, place, job)
-        db, index, dropped = await self._database(job, place)
+        db, (term, index), dropped = await self._database(job, place)
         with explained(db):
             told = bolt.read(db)
         lossy = job.side.bump or dropped != ""
@@ -292,7 +292,7 @@ class Restoring:
             index=index or told.consistent_index,
             revision=told.revision,
             dropped="; ".join(filter(None, (dropped, made.because if dropped or lossy != made.bumped else ""))),
-            term=told.term,
+            term=term or told.term,
         )
         gave = {source: last for source, last in self._work.gave.items() if source != job.side.source}
         if dropped:
@@ -314,15 +314,15 @@ class Restoring:
             taken = f"to restore {_mib(size)} takes {_mib(needed)}"
             raise Unavailable(f"the disk of {place} has {_mib(free)} free, and {taken}: free some space")
 
-    async def _database(self, job: Job, place: Path) -> tuple[Path, int, str]:
-        """The database that the source gives, the last raft index in it (0 if it tells that itself), and what was
-        dropped on the way."""
+    async def _database(self, job: Job, place: Path) -> tuple[Path, tuple[int, int], str]:
+        """The database that the source gives, term and index of the last entry in it (0 if it tells that itself), and
+        what was dropped on the way."""
         if isinstance(job.source, Snapshot):
             if job.wary:  # fetched twice, for the disk need not have room for two
                 await self._try_out(job, await self._fetched(job.source, place / TRIAL), place)
-            return await self._fetched(job.source, place), job.source.consistent_index, ""
+            return await self._fetched(job.source, place), (0, job.source.consistent_index), ""
         extracted = await self._extracted(job, job.source, place)
-        return extracted.db, extracted.kept_index, extracted.because if extracted.dropped else ""
+        return extracted.db, (extracted.kept_term, extracted.kept_index), extracted.because if extracted.dropped else ""
 
     async def _fetched(self, snapshot: Snapshot, place: Path) -> Path:
         with explained(place):

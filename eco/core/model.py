@@ -485,7 +485,7 @@ class Restored(Struct, frozen=True):
     revision: int
     dropped: str = ""
     term: int = 0
-    """Of the entry `index`; 0 where etcd 3.4 had written it."""
+    """Of the entry `index`; 0 where only a database of etcd 3.4 tells of it."""
 
 
 class Stamp(Struct, frozen=True):

@@ -91,6 +91,9 @@ class Extracted(Struct, frozen=True):
     kept_index: int
     dropped: tuple[int, int | None] | None
     because: str
+    kept_term: int = 0
+    """Of the entry `kept_index`; 0 where `db` tells it. A copy that is killed has not written down the last entries
+    that changed nothing, and each election adds one."""
 
 
 async def extract(  # noqa: PLR0913 - what to read, where to, with what, and whom to tell
@@ -191,6 +194,7 @@ class _Work(Struct, frozen=True):
         faults: dict[str, None] = {}
         index, reached, roomy = log.last_index, held, replace(self, applying=self.applying.with_room())
         while index > held:
+            term = await in_thread("reading the log", self._term_at, log, index)  # a salvaged log goes with the copy
             # Should etcd's newest snapshot be broken, it takes an older one, if the log goes back to that; else one is
             # made of the database.
             for work, start in (*((self, start) for start in dict.fromkeys((since, 0, held))), (roomy, since)):
@@ -201,7 +205,8 @@ class _Work(Struct, frozen=True):
                     await _control(fault, self.database, self.member, self.into, self.binaries)
                     reached = max(reached, await in_thread("reading the database", self._reached))
                 else:
-                    return _told(db, How.WHOLE if index == log.last_index else How.PART, log, index, faults)
+                    how = How.WHOLE if index == log.last_index else How.PART
+                    return replace(_told(db, how, log, index, faults), kept_term=term)
             index = max(min(reached, index - 1), log.commit if log.commit < index else 0)
         await in_thread("clearing", self.durable.clear, "extract.raw", self.into)
         return _told(self.base, How.RAW, log, held, faults)
@@ -221,6 +226,10 @@ class _Work(Struct, frozen=True):
         with explained(database), suppress(Corrupt, FileNotFoundError):
             return bolt.read(database).consistent_index
         return 0
+
+    def _term_at(self, log: wal.Log, index: int) -> int:
+        with explained(self.member):
+            return log.last_term if index == log.last_index else wal.term_at(self.member / "wal", index)
 
     def _supersedes(self) -> bool:
         """Whether a leader has sent the database in place of the log's tail, which etcd has not yet written down."""

@@ -19,15 +19,15 @@ from eco.agent.restoring import EtcdTools, Job, Restoring
 from eco.clock import now
 from eco.core.model import MEMBER, Data, Origin, Side, Stamp
 from eco.errors import Corrupt, Refused, Unavailable
-from eco.etcd import bolt, wal
+from eco.etcd import bolt, tail, wal
 from eco.etcd.client import EtcdClient
 from eco.etcd.datadir import EtcdDirectory
 from eco.sim.database import database as played_database
 from eco.snapshots import Archive
 from eco.testing import MemoryStore
 from tests.etcd.servers import Server, founders, serving
-from tests.etcd.stored import Stored, garble, rot
-from tests.etcd.test_extract import DEADLY, UNWRITTEN, appended, script
+from tests.etcd.stored import Stored, garble, leader_first, rot
+from tests.etcd.test_extract import DEADLY, UNWRITTEN, appended, is_applied, script
 from tests.support import wait_until
 
 if TYPE_CHECKING:
@@ -240,6 +240,36 @@ async def test_what_a_log_gives_in_part_outlasts_a_snapshot_that_gives_no_more(
     restored = await made_ready(server, etcd_binaries, archive, snapshot)
 
     assert restored.revision == revision
+
+
+async def test_what_a_log_gives_in_part_ends_in_the_term_of_its_last_election(
+    etcd_binaries: Binaries, addresses: Addresses, tmp_path: Path
+) -> None:
+    """A new leader's first entry changes nothing, so the database does not hear of it. With the database's term the log
+    would seem to have committed beside the snapshot of a term between the two."""
+    servers, client, stored = founders(etcd_binaries.etcd, addresses.several(2), tmp_path), EtcdClient(), Stored()
+    archive = Archive(MemoryStore(), "k")
+    async with serving(servers, client):
+        await stored.put(servers[0], "early")
+        survivor, other = await leader_first(servers, client)
+        await wait_until(lambda: is_applied(survivor), 60, "its database holds its log")
+        await client.move_leader(survivor.urls, (await client.status(other.urls)).member_id)
+        await stored.everything(other)
+        snapshot = await backed_up(other, client, archive)
+        await client.move_leader(other.urls, (await client.status(survivor.urls)).member_id)
+        await stored.everything(survivor)
+        last = await client.status(survivor.urls)
+        survivor.kill()
+    await stored.close()
+    log, end = wal.read_to_end(survivor.wal)
+    assert end is not None
+    tail.commit(log, end, last.raft_index)
+    appended(survivor.directory / "member", DEADLY)
+
+    restored = await made_ready(survivor, etcd_binaries, archive, snapshot)
+
+    assert restored.dropped
+    assert (restored.term, restored.index) == (last.term, last.raft_index)
 
 
 @pytest.mark.parametrize("harm", ["garbage", "empty"])

@@ -2724,4 +2724,11 @@ FOUND = (
         "view.holding is Holding.LATE and view.registry is not None",
         "tests/sim/test_nodes_without_the_store.py::test_so_does_one_whose_volume_goes_under_its_running_agent",
     ),
+    mutant(
+        "found: what a log gives in part has the term of its last write",
+        "eco/agent/restoring.py",
+        "term=term or told.term,",
+        "term=told.term,",
+        "tests/agent/test_agent_restoring_for_real.py::test_what_a_log_gives_in_part_ends_in_the_term_of_its_last_election",
+    ),
 )
