@@ -5,6 +5,9 @@ until the next entry comes, and refuses every request, the one with which it beg
 times a second, for as long as its cluster is quiet (etcdserver/server.go, setAppliedIndex, in 3.5.33, 3.6.14 and
 3.7.1). Another start does not help. To ask the others for their alarms does: etcd makes an entry of that, which
 changes nothing.
+
+One that served already goes on answering reads, so that it seems well. It refuses every write all the same, and its
+peers wait for it to catch up.
 """
 
 from __future__ import annotations
@@ -14,8 +17,9 @@ from contextlib import suppress
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
-from eco.agent.act import urls_of_voters
+from eco.agent.act import urls_of_leader, urls_of_voters
 from eco.core.model import Running
+from eco.core.policy import Policy
 from eco.core.sight import Unknown
 from eco.core.view import view_of
 from eco.errors import Corrupt, Refused, Unavailable
@@ -28,18 +32,25 @@ USUAL = 1.0
 """Seconds that an etcd may take from its start to its first answer before the others are asked."""
 AGAIN = 5.0
 """Seconds between two questions: a snapshot may still be on its way."""
+UNCOUNTED = Policy().learner_lag
+"""Entries between committed and applied from which a member that serves is waited for. One that is merely busy costs
+an entry too many."""
 
 
 def helpers(o: Observation) -> tuple[str, ...]:
-    """The voters' client URLs, where my etcd has had its time and they serve without it; else nothing."""
-    theirs = view_of(o).theirs
+    """The voters' client URLs, where my etcd has had its time and they serve without it; the leader's, where it serves
+    and believes itself far behind; else nothing."""
+    view = view_of(o)
+    if view.serving and view.mine is not None and view.mine.mine.raft_index - view.mine.mine.applied_index > UNCOUNTED:
+        return urls_of_leader(o)
+    theirs = view.theirs
     silent = isinstance(o.process, Running) and o.now - o.process.since > USUAL and isinstance(o.mine, Unknown)
     return urls_of_voters(o) if silent and theirs is not None and theirs.readable else ()
 
 
 @dataclass
 class Stirring:
-    """Has the others write an entry while my etcd runs and does not serve."""
+    """Has the others write an entry while my etcd runs and waits for one."""
 
     api: EtcdApi
     _urls: tuple[str, ...] = field(default=(), repr=False)

@@ -173,8 +173,11 @@ def since(newest: Snapshot | None, checked: float | None, now: float) -> float |
 
 
 def covers(newest: Snapshot, status: MemberStatus) -> bool:
-    """Whether a snapshot of this generation holds everything that this member, which serves, has applied."""
-    return newest.cluster_id == status.cluster_id and reaches(newest, status.term, status.applied_index)
+    """Whether a snapshot of this generation holds everything that this member, which serves, knows to be committed.
+
+    Not by the applied index: etcd leaves out of that what a leader has sent as a snapshot, until the next entry comes.
+    """
+    return newest.cluster_id == status.cluster_id and reaches(newest, status.term, status.raft_index)
 
 
 def reaches(snapshot: Snapshot, term: int, index: int) -> bool:

@@ -75,6 +75,8 @@ class Etcd:
     """The part of etcd's API that a snapshot needs."""
 
     index: int = 41
+    sent: int = 0
+    """How many of the last entries came in a leader's snapshot: etcd does not count them as applied."""
     errors: tuple[str, ...] = ()
     serves: bool = True
     authentication: bool = False
@@ -106,7 +108,8 @@ class Etcd:
         yield hashlib.sha256(raw).digest()
 
     def said(self, me: str, leader: str = "b") -> m.MemberStatus:
-        return m.MemberStatus(me, "c", leader, 3, self.index, self.index, 7, is_learner=False, errors=self.errors)
+        applied = self.index - self.sent
+        return m.MemberStatus(me, "c", leader, 3, self.index, applied, 7, is_learner=False, errors=self.errors)
 
 
 class Time:
@@ -198,6 +201,18 @@ async def test_one_follows_a_join_and_no_more(stage: Stage) -> None:
         await stage.turn(stage.look(names="abd"))
 
     assert await stage.taken() == [41, 50]
+
+
+async def test_what_a_leader_has_sent_in_one_piece_is_a_change_once(stage: Stage) -> None:
+    await stage.turn()
+
+    stage.etcd.index, stage.etcd.sent = 7041, 7000
+    for _ in range(2):
+        stage.time.passed += HOUR
+        await stage.turn()
+
+    assert await stage.taken() == [41, 7041]
+    assert sum(asked.startswith("snapshot") for asked in stage.etcd.asked) == 2
 
 
 async def test_one_follows_when_authentication_is_turned_on_and_etcd_is_asked_no_more(stage: Stage) -> None:

@@ -2731,4 +2731,18 @@ FOUND = (
         "term=told.term,",
         "tests/agent/test_agent_restoring_for_real.py::test_what_a_log_gives_in_part_ends_in_the_term_of_its_last_election",
     ),
+    mutant(
+        "found: uncounted: what a leader has sent is no change",
+        "eco/core/schedule.py",
+        "reaches(newest, status.term, status.raft_index)",
+        "reaches(newest, status.term, status.applied_index)",
+        "tests/agent/test_agent_backup.py::test_what_a_leader_has_sent_in_one_piece_is_a_change_once",
+    ),
+    mutant(
+        "found: uncounted: a member that serves is given no entry",
+        "eco/agent/stirring.py",
+        "return urls_of_leader(o)",
+        "return ()",
+        "tests/agent/test_agent_stirring.py::test_so_they_do_for_one_that_serves_and_was_sent_a_snapshot",
+    ),
 )
