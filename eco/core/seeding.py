@@ -98,9 +98,11 @@ def departing(view: View) -> list[str]:
 
 def excused(view: View) -> frozenset[str]:
     """Whom an operator's order for a birth does without: silent ones, that no charter names. A recovery also does
-    without who cannot read its disk; before any charter, that disk may be all that tells of an earlier life."""
+    without who cannot read its disk, or the store; before any charter, that disk may be all that tells of an earlier
+    life."""
     named = {name for order in view.orders for name, incarnation in order.lost if not incarnation}
-    return frozenset(named - (view.inspected if view.charter is not None else {view.o.me, *view.reports}))
+    heard = view.inspected - view.storeless if view.charter is not None else {view.o.me, *view.reports}
+    return frozenset(named - heard)
 
 
 def names(instances: tuple[Instance, ...]) -> str:

@@ -185,6 +185,11 @@ class View:
         telling = (name for name, r in self.reports.items() if r.incarnation and not _misses_its_volume(r))
         return frozenset({self.o.me, *telling})
 
+    @property
+    def storeless(self) -> frozenset[str]:
+        """The peers that are empty, and cannot ask the store: a recovery goes on beside them, a birth does not."""
+        return frozenset(name for name, r in self.reports.items() if r.blank and r.holding is Holding.LATE)
+
     @cached_property
     def asides(self) -> tuple[DataSet, ...]:
         """What I and the peers that report have set aside, by holder."""
@@ -1469,7 +1474,8 @@ def _told(report: Report, voter: Voter, *, comes: bool) -> Evidence:
         return Evidence.FORFEITED
     same = report.incarnation == voter.incarnation or (not voter.incarnation and report.member_id == voter.member_id)
     its_log = same or report.member_id == voter.member_id != ""  # a data set whose stamp was lost has got another one
-    match Holding.EMPTY if report.blank else report.holding:  # whether that is its volume, my records tell, too
+    # Whether that is its volume, my records tell, too. But a founder without the store starts and freezes nothing.
+    match Holding.EMPTY if report.blank and not same else report.holding:
         case Holding.RUNNING:
             return Evidence.ALIVE if its_log else Evidence.UNKNOWN
         case Holding.HOLDING:

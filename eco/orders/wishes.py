@@ -112,7 +112,8 @@ def _lost(view: View, name: str) -> set[tuple[str, str]]:
     """
     in_force = [v for voters in view.voter_sets for v in voters if v.name == name]
     past = [v for voters in (view.registry.past.values() if view.registry else ()) for v in voters if v.name == name]
-    stranger = view.charter is not None and name in {*survivors.strangers(view), *survivors.unmounted(view)}
+    awaited = {*survivors.strangers(view), *survivors.unmounted(view), *view.storeless}
+    stranger = view.charter is not None and name in awaited
     unknown = {(name, "")} if stranger else set()  # what it may hold, no record tells
     former = (v for _, v in view.former_since(1) if v.name == name and not in_force)
     unknown |= {(name, v.incarnation) for v in former if view.evidence(v) is Evidence.UNKNOWN}

@@ -431,6 +431,7 @@ async def test_an_empty_directory_is_filled_and_not_replaced(eco: Eco, config: P
     assert result.exit_code == 0, result.stderr
     assert (to.stat().st_ino, to.parent.stat().st_mtime_ns) == before
     assert [path.name for path in to.iterdir()] == ["member"]
+    assert (to / "member").stat().st_mode & 0o077 == 0
 
 
 @pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM, signal.SIGHUP])

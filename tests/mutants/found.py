@@ -1787,13 +1787,6 @@ FOUND = (
         "tests/etcd/test_datadir_recovery.py::test_a_database_that_could_not_be_read_for_a_moment_is_read_again",
     ),
     mutant(
-        "found: a birth does without an unreadable disk",
-        "eco/core/seeding.py",
-        "view.inspected if view.charter is not None else",
-        "view.inspected if True else",
-        "tests/sim/test_sources_that_blink.py::test_a_birth_does_not_do_without_who_turns_up_with_a_disk_that_cannot_be_read",
-    ),
-    mutant(
         "found: an empty cluster is born beside old data",
         "eco/core/seeding.py",
         "        or _left_over(view)\n",
@@ -2711,13 +2704,6 @@ FOUND = (
         "tests/sim/test_nodes_without_the_store.py::test_a_new_machine_without_the_store_holds_no_recovery_up",
     ),
     mutant(
-        "found: blank: a voter needs the store to be wiped",
-        "eco/core/view.py",
-        "Holding.EMPTY if report.blank else report.holding",
-        "report.holding",
-        "tests/sim/test_nodes_without_the_store.py::test_nor_does_a_voter_that_is_wiped",
-    ),
-    mutant(
         "found: blank: a volume that goes under a running agent is not missed",
         "eco/core/cautions.py",
         "view.holding is not Holding.EMPTY if view.registry is not None else not view.blank",
@@ -2744,5 +2730,33 @@ FOUND = (
         "return urls_of_leader(o)",
         "return ()",
         "tests/agent/test_agent_stirring.py::test_so_they_do_for_one_that_serves_and_was_sent_a_snapshot",
+    ),
+    mutant(
+        "found: a birth does without an unreadable disk",
+        "eco/core/seeding.py",
+        "view.storeless if view.charter is not None else",
+        "view.storeless if True else",
+        "tests/sim/test_sources_that_blink.py::test_a_birth_does_not_do_without_who_turns_up_with_a_disk_that_cannot_be_read",
+    ),
+    mutant(
+        "found: blank: a voter needs the store to be wiped",
+        "eco/core/view.py",
+        "Holding.EMPTY if report.blank and not same else report.holding",
+        "report.holding",
+        "tests/sim/test_nodes_without_the_store.py::test_nor_does_a_voter_that_is_wiped",
+    ),
+    mutant(
+        "found: blank: a founder without the store holds data, whatever a person says",
+        "eco/core/view.py",
+        "report.blank and not same",
+        "report.blank",
+        "tests/sim/test_nodes_without_the_store.py::test_a_person_can_give_up_a_founder_that_has_never_read_its_charter",
+    ),
+    mutant(
+        "found: blank: a birth awaits who has no store, whatever a person says",
+        "eco/core/seeding.py",
+        "view.inspected - view.storeless",
+        "view.inspected",
+        "tests/sim/test_nodes_without_the_store.py::test_or_have_an_empty_cluster_begin_without_a_new_machine",
     ),
 )

@@ -9,22 +9,42 @@ import pytest
 
 from eco.sim.disk import Volume
 from eco.sim.stage import Stage, healthy
-from tests.sim.stories import BORN, LONG, SEED, WELL, destroy, generations, mount_late, played, told, wipe, wipe_all
+from tests.sim.stories import (
+    BORN,
+    INSTANT,
+    LONG,
+    SEED,
+    WELL,
+    destroy,
+    founded,
+    generations,
+    leave_only,
+    mount_late,
+    played,
+    told,
+    wipe,
+    wipe_all,
+)
 from tests.sim.test_copied_stores import moved_first
-from tests.sim.test_restored_stores import replaced
+from tests.sim.test_restored_stores import recover, replaced
 
 
 async def backed_up(stage: Stage) -> None:
     await stage.until(lambda _: bool(stage.snapshots), WELL, "backed up")
 
 
-async def recovered_without(stage: Stage, name: str, *, has_seen: bool) -> None:
-    """This node is cut off from the store, before or after its first look, until the others serve."""
+async def cut_off(stage: Stage, name: str, *, has_seen: bool) -> None:
+    """This node is cut off from the store, before or after its first look."""
     if has_seen:
         agent = stage.machines[name].agent
         assert agent is not None
         await stage.until(lambda _: agent.loop.memory.cautions.stored != "", WELL, "seen")
     stage.store.cut = {name}
+
+
+async def recovered_without(stage: Stage, name: str, *, has_seen: bool) -> None:
+    """So it stays until the others serve."""
+    await cut_off(stage, name, has_seen=has_seen)
     assert generations(stage) == [1]
     await stage.until(healthy(sorted(set(stage.machines) - {name})), WELL, "recovered")
 
@@ -124,3 +144,43 @@ def test_so_does_one_whose_volume_goes_under_its_running_agent() -> None:
         assert "d: RESEEDING: awaiting e and f" in stage.scene()
 
     assert generations(told("abc", story, snapshots_every=20, loses=True)) == [1]
+
+
+def test_a_person_can_give_up_a_founder_that_has_never_read_its_charter() -> None:
+    stage = Stage(SEED, "abc")
+
+    async def story() -> None:
+        stage.start()
+        await stage.until(founded(1), BORN, "founded", every=INSTANT)
+        last = max(name for name in "abc" if name != stage.judge.charters[1].by)
+        stage.store.cut, (first, second) = {last}, sorted({*"abc"} - {last})
+        await stage.until(lambda _: all(stage.machines[n].process for n in (first, second)), BORN, "started")
+        await stage.for_seconds(30)
+        await leave_only(stage, first, but=last)
+        await stage.for_seconds(30)
+
+        stage.judge.obeying = True
+        await recover(stage, first, last)
+
+        await stage.until(founded(2), WELL, "recovered")
+
+    played(stage, story)
+
+
+@pytest.mark.parametrize("has_seen", [False, True])
+def test_or_have_an_empty_cluster_begin_without_a_new_machine(*, has_seen: bool) -> None:
+    async def story(stage: Stage) -> None:
+        destroy(stage, "abc")
+        for key in [key for key in stage.store.objects if "snapshots/" in key]:
+            del stage.store.objects[key]
+        for each in "def":
+            stage.add(each).start_agent()
+        await cut_off(stage, "f", has_seen=has_seen)
+        await stage.for_seconds(60)
+
+        stage.judge.obeying = True
+        await recover(stage, "d", "f", accept_data_loss=True)
+
+        await stage.until(founded(2), WELL, "begun anew")
+
+    told("abc", story, loses=True)
