@@ -187,7 +187,7 @@ class View:
 
     @property
     def storeless(self) -> frozenset[str]:
-        """The peers that are empty, and cannot ask the store: a recovery goes on beside them, a birth does not."""
+        """The peers that are empty, and cannot ask the store: no birth goes on beside them unasked."""
         return frozenset(name for name, r in self.reports.items() if r.blank and r.holding is Holding.LATE)
 
     @cached_property
@@ -1474,8 +1474,7 @@ def _told(report: Report, voter: Voter, *, comes: bool) -> Evidence:
         return Evidence.FORFEITED
     same = report.incarnation == voter.incarnation or (not voter.incarnation and report.member_id == voter.member_id)
     its_log = same or report.member_id == voter.member_id != ""  # a data set whose stamp was lost has got another one
-    # Whether that is its volume, my records tell, too. But a founder without the store starts and freezes nothing.
-    match Holding.EMPTY if report.blank and not same else report.holding:
+    match report.holding:
         case Holding.RUNNING:
             return Evidence.ALIVE if its_log else Evidence.UNKNOWN
         case Holding.HOLDING:
@@ -1489,4 +1488,4 @@ def _told(report: Report, voter: Voter, *, comes: bool) -> Evidence:
         case Holding.EMPTY:
             return Evidence.UNKNOWN  # no agent ever vouched that the data set lay in this directory
         case Holding.LATE:
-            return Evidence.UNKNOWN
+            return Evidence.UNKNOWN  # a blank one, too: my records may be older than a move of its data

@@ -2739,24 +2739,17 @@ FOUND = (
         "tests/sim/test_sources_that_blink.py::test_a_birth_does_not_do_without_who_turns_up_with_a_disk_that_cannot_be_read",
     ),
     mutant(
-        "found: blank: a voter needs the store to be wiped",
-        "eco/core/view.py",
-        "Holding.EMPTY if report.blank and not same else report.holding",
-        "report.holding",
-        "tests/sim/test_nodes_without_the_store.py::test_nor_does_a_voter_that_is_wiped",
-    ),
-    mutant(
-        "found: blank: a founder without the store holds data, whatever a person says",
-        "eco/core/view.py",
-        "report.blank and not same",
-        "report.blank",
-        "tests/sim/test_nodes_without_the_store.py::test_a_person_can_give_up_a_founder_that_has_never_read_its_charter",
-    ),
-    mutant(
         "found: blank: a birth awaits who has no store, whatever a person says",
         "eco/core/seeding.py",
         "view.inspected - view.storeless",
         "view.inspected",
         "tests/sim/test_nodes_without_the_store.py::test_or_have_an_empty_cluster_begin_without_a_new_machine",
+    ),
+    mutant(
+        "found: blank: a voter without the store is wiped by the records of others",
+        "eco/core/view.py",
+        "    match report.holding:",
+        "    match Holding.EMPTY if report.blank else report.holding:",
+        "tests/sim/test_nodes_without_the_store.py::test_an_old_copy_does_not_call_a_voter_wiped_whose_data_has_moved_since",
     ),
 )

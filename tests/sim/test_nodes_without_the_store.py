@@ -1,5 +1,5 @@
-"""Every disk is lost, and one node does not reach the store. The others have the records, and judge its empty directory
-by them, unless its own have told it better."""
+"""Every disk is lost, and one node does not reach the store. The others go on beside it, unless it is a voter by their
+records, or its own have told it of a volume that it misses."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ from tests.sim.stories import (
     wipe_all,
 )
 from tests.sim.test_copied_stores import moved_first
-from tests.sim.test_restored_stores import recover, replaced
+from tests.sim.test_restored_stores import recover, replaced, restore
 
 
 async def backed_up(stage: Stage) -> None:
@@ -65,18 +65,7 @@ def test_a_new_machine_without_the_store_holds_no_recovery_up(*, has_seen: bool)
     assert generations(told("abc", story, snapshots_every=20, loses=True)) == [1, 2]
 
 
-@pytest.mark.parametrize("name", ["a", "c"])
-def test_nor_does_a_voter_that_is_wiped(name: str) -> None:
-    async def story(stage: Stage) -> None:
-        await backed_up(stage)
-        wipe_all(stage)
-
-        await recovered_without(stage, name, has_seen=False)
-
-    assert generations(told("abc", story, snapshots_every=20, loses=True)) == [1, 2]
-
-
-def test_nor_one_whose_volume_is_deleted() -> None:
+def test_nor_does_a_voter_whose_volume_is_deleted() -> None:
     stage = Stage(SEED, "abc", snapshots_every=20)
     stage.provider.claims = True
 
@@ -91,6 +80,53 @@ def test_nor_one_whose_volume_is_deleted() -> None:
         await recovered_without(stage, "c", has_seen=True)
 
     assert generations(played(stage, story, loses=True)) == [1, 2]
+
+
+def test_a_voter_that_is_wiped_is_awaited_until_a_person_gives_it_up() -> None:
+    async def story(stage: Stage) -> None:
+        await backed_up(stage)
+        stage.store.cut = {"c"}
+        wipe_all(stage)
+        await stage.for_seconds(LONG)
+        assert generations(stage) == [1]
+
+        await recover(stage, "a", "c")
+
+        await stage.until(healthy("ab"), WELL, "recovered")
+
+    assert generations(told("abc", story, snapshots_every=20, loses=True)) == [1, 2]
+
+
+@pytest.mark.parametrize("shared", [False, True])
+def test_an_old_copy_does_not_call_a_voter_wiped_whose_data_has_moved_since(*, shared: bool) -> None:
+    async def story(stage: Stage) -> None:
+        await backed_up(stage)
+        await stage.for_seconds(30)
+        copy, before = dict(stage.store.objects), {name: stage.machines[name].volume.id for name in "bc"}
+        for name in before:
+            machine = stage.machines[name]
+            machine.lose_power()
+            machine.volume.id = f"larger-{name}"
+            machine.power_on()
+            await stage.until(healthy("abc"), WELL, "moved")
+            await stage.for_seconds(60)
+
+        if shared:
+            restore(stage, copy)
+        else:
+            stage.machines["a"].store = replace(stage.store, objects=copy)
+        stage.store.cut, late = set(before), {name: stage.machines[name].volume for name in before}
+        wipe(stage.machines["a"])
+        for name, root in before.items():
+            stage.machines[name].mount(Volume(root))
+        await stage.for_seconds(2 * LONG)
+
+        for name, volume in late.items():
+            stage.machines[name].mount(volume)
+        stage.store.cut = set()
+        await stage.until(healthy("abc"), WELL, "serving again")
+
+    assert generations(told("abc", story, snapshots_every=20)) == [1]
 
 
 @pytest.mark.parametrize("why", ["late", "paused"])
