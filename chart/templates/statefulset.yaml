@@ -81,6 +81,8 @@ spec:
             - {name: client, containerPort: 2379}
             - {name: peer, containerPort: 2380}
             - {name: metrics, containerPort: 2381}
+          # SIGTERM comes once, and a container's first process does not hear it before it has a handler (bit 15).
+          lifecycle: {preStop: {exec: {command: [sh, -c, "until grep -q '^SigCgt:.*[4-7c-f]...$' /proc/1/status; do sleep 0.1 || exit; done"]}}}
           # All three ask the agent. One that waits for its quorum or for a recovery is alive, and is not killed for it; nor
           # is one that cannot answer yet, as it waits for its first certificate: the first probe has patience for ever.
           startupProbe: {httpGet: {path: /livez, port: status, scheme: {{ include "eco.scheme" . }}}, periodSeconds: 1, failureThreshold: 2147483647}
