@@ -20,7 +20,7 @@ from eco.core.model import DATABASE, MEMBER, UNREAD, DataSet, Stamp
 from eco.errors import Corrupt, Unavailable
 from eco.etcd import bolt, salvage, wal
 from eco.etcd.durable import exists
-from eco.etcd.holdings import has_lived, is_unbegun, version
+from eco.etcd.holdings import has_lived, is_unbegun, sent_to, version, with_sent
 from eco.formats import dump, parse
 
 if TYPE_CHECKING:
@@ -72,8 +72,9 @@ def _read(path: Path, holder: str, known: Aside | None, durable: Durable) -> Asi
     try:
         segments = wal.segments_if_any(path / MEMBER / "wal")
         read_of = tuple(map(version, (*segments, *([stamp] if exists(stamp) else []))))
-        with suppress(OSError):  # the log counts alone then
-            read_of += (version(path / MEMBER / DATABASE),)
+        for database in _databases(path):
+            with suppress(OSError):  # the log counts without it then
+                read_of += (version(database),)
         if known is not None and read_of and known.read_of == read_of:
             return known
         remembered = _remembered(path / _REACH)
@@ -89,11 +90,15 @@ def _read(path: Path, holder: str, known: Aside | None, durable: Durable) -> Asi
 
 def _stands(remembered: Aside, path: Path) -> bool:
     """Whether it is of this place, and the log has no more to be held against than it had then."""
-    if remembered.partly:
+    for database in _databases(path) if remembered.partly else ():
         with suppress(OSError, Corrupt):
-            bolt.read(path / MEMBER / DATABASE)
+            bolt.read(database)
             return False
     return remembered.data.place == path.name
+
+
+def _databases(path: Path) -> list[Path]:
+    return [path / MEMBER / DATABASE, *sent_to(path / MEMBER)]
 
 
 def _unread(holder: str, place: str, fault: OSError) -> Aside:
@@ -122,6 +127,7 @@ def _judged(path: Path, holder: str, raw: bytes) -> Aside:
         _logger.debug("The log of %s counts alone: %s", path, fault)
         read, partly = bolt.EMPTY, not isinstance(fault, Corrupt | FileNotFoundError)
     log = log if salvage.is_anothers(log, read) else salvage.reaching(path / MEMBER / "wal", log, read)
+    log, withheld = with_sent(path / MEMBER, log)
     data = DataSet(holder, path.name, 0, "", log.last_term, log.last_index, log.damage)
     if not raw:
         return Aside(data)
@@ -132,4 +138,4 @@ def _judged(path: Path, holder: str, raw: bytes) -> Aside:
     data = replace(data, generation=stamp.generation, incarnation=stamp.incarnation)
     if not log.damage and "" not in (stamp.cluster_id, log.cluster_id) and stamp.cluster_id != log.cluster_id:
         data = replace(data, damage=f"its log is of cluster {log.cluster_id}, its stamp of {stamp.cluster_id}")
-    return Aside(data, stamp.cluster, stamp.registry_id, partly=partly)
+    return Aside(data, stamp.cluster, stamp.registry_id, partly=partly or withheld)

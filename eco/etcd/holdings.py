@@ -171,17 +171,8 @@ class Holdings:
         return Findings(state, log, peer_urls, max(log.commit, read.consistent_index), removed, read.revision, changing)
 
     def _with_sent(self, found: Findings) -> Findings:
-        """A recovery can use a database that a leader has sent, although the log does not tell of it yet."""
-        lasts = [(found.log.last_term, found.log.last_index)]
-        for path in self._database.parent.glob(f"*{SENT}"):
-            try:
-                with suppress(Corrupt):
-                    sent = bolt.check(path)
-                    lasts.append((sent.term, sent.consistent_index))
-            except OSError:
-                found = replace(found, state=None)
-        term, index = max(lasts)
-        return replace(found, log=replace(found.log, last_term=term, last_index=index))
+        log, partly = with_sent(self._path, found.log)
+        return replace(found, log=log, state=None if partly else found.state)
 
     def _bereft(self) -> str:
         """What is wrong with an empty database, or another's: etcd would serve without what came before the log's last
@@ -190,6 +181,26 @@ class Holdings:
         if not index or exists(self._database.with_name(f"{index:016x}{SENT}")):
             return ""
         return f"the database is missing, empty or another's, and the log may lack what came up to entry {index}"
+
+
+def sent_to(member: Path) -> list[Path]:
+    """The databases that a leader has sent, and that are not in their place."""
+    return sorted((member / DATABASE).parent.glob(f"*{SENT}"))
+
+
+def with_sent(member: Path, log: wal.Log) -> tuple[wal.Log, bool]:
+    """A recovery can use a database that a leader has sent, although the log does not tell of it yet: the log with the
+    last entry of either, and whether the disk has kept one of them back."""
+    lasts, partly = [(log.last_term, log.last_index)], False
+    for path in sent_to(member):
+        try:
+            with suppress(Corrupt):
+                sent = bolt.check(path)
+                lasts.append((sent.term, sent.consistent_index))
+        except OSError:
+            partly = True
+    term, index = max(lasts)
+    return replace(log, last_term=term, last_index=index), partly
 
 
 def _changing(log: wal.Log, database: bolt.Database) -> tuple[wal.Change, ...]:

@@ -8,7 +8,7 @@ import hashlib
 import shutil
 import subprocess
 import sys
-from contextlib import aclosing, suppress
+from contextlib import aclosing, closing, suppress
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
@@ -376,11 +376,10 @@ async def test_a_database_that_a_leader_has_sent_is_lent_in_place_of_an_older_on
     assert lent == sent
 
 
-async def test_the_final_snapshot_is_of_a_database_that_a_leader_has_sent(
-    etcd_binaries: Binaries, addresses: Addresses, tmp_path: Path
-) -> None:
-    (server,), client, stored = founders(etcd_binaries.etcd, addresses.several(1), tmp_path), EtcdClient(), Stored()
-    behind = tmp_path / "behind"
+async def sent_to(behind: Path, etcd_binaries: Binaries, addresses: Addresses) -> Path:
+    """Make the directory of a member that ended before it put a leader's database in its place, and return that."""
+    (server,) = founders(etcd_binaries.etcd, addresses.several(1), behind.parent)
+    client, stored = EtcdClient(), Stored()
     async with serving([server], client):
         await stored.put(server, "early")
     shutil.copytree(server.directory, behind)
@@ -391,11 +390,34 @@ async def test_the_final_snapshot_is_of_a_database_that_a_leader_has_sent(
     await stored.close()
     sent = behind / "member" / "snap" / f"{index:016x}.snap.db"
     sent.write_bytes(raw)
+    return sent
+
+
+async def test_the_final_snapshot_is_of_a_database_that_a_leader_has_sent(
+    etcd_binaries: Binaries, addresses: Addresses, tmp_path: Path
+) -> None:
+    sent = await sent_to(behind := tmp_path / "behind", etcd_binaries, addresses)
     tools = EtcdTools(etcd_binaries, 1000)
 
     whole = await Restoring(EtcdDirectory(behind), Archive(MemoryStore(), "k"), tools, now, lambda: None).whole()
 
     assert whole == sent
+
+
+async def test_what_was_set_aside_is_offered_with_a_database_that_a_leader_has_sent(
+    etcd_binaries: Binaries, addresses: Addresses, tmp_path: Path
+) -> None:
+    await sent_to(behind := tmp_path / "behind", etcd_binaries, addresses)
+    with closing(EtcdDirectory(behind, "a")) as data:
+        data.open()
+        data.set_aside("aside", "damaged", Stamp(name="a", incarnation="11111111", nonce="22222222", cluster="k"))
+        (aside,) = data.look(running=False).aside
+    member = behind / "eco" / "old" / aside.place / "member"
+
+    extracted = await EtcdTools(etcd_binaries, 1000).extract(member, tmp_path / "extracted", lambda *_: None)
+
+    assert b"late" in extracted.db.read_bytes()
+    assert aside.last_index == extracted.kept_index
 
 
 async def test_a_log_goes_on_from_the_database_of_a_member_that_was_removed(

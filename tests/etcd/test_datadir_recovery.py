@@ -348,13 +348,15 @@ def test_a_database_that_could_not_be_read_for_a_moment_is_read_again(
     assert data.look(running=False).last_index == 25
 
 
+@pytest.mark.parametrize("name", ["db", f"{25:016x}.snap.db"])
 @pytest.mark.parametrize("restarts", [False, True])
 def test_an_old_database_that_could_not_be_read_for_a_moment_is_read_again(
-    data: EtcdDirectory, monkeypatch: pytest.MonkeyPatch, *, restarts: bool
+    name: str, data: EtcdDirectory, monkeypatch: pytest.MonkeyPatch, *, restarts: bool
 ) -> None:
     data.stamp("test", OLD)
     write_member(data.path, "a1", "c1")
-    (data.path / "member" / "snap" / "db").write_bytes(database(25, members=(Member("a1", "a", ()),), term=2))
+    (data.path / "member" / "snap" / "db").unlink()
+    (data.path / "member" / "snap" / name).write_bytes(database(25, members=(Member("a1", "a", ()),), term=2))
     data.set_aside("aside", "damaged", replace(THEN, generation=0))
     with monkeypatch.context() as disk:
         disk.setattr(os, "pread", failing(data))

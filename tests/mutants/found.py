@@ -2752,4 +2752,11 @@ FOUND = (
         "    match Holding.EMPTY if report.blank else report.holding:",
         "tests/sim/test_nodes_without_the_store.py::test_an_old_copy_does_not_call_a_voter_wiped_whose_data_has_moved_since",
     ),
+    mutant(
+        "found: what was set aside lacks a database that was sent",
+        "eco/etcd/asides.py",
+        "log, withheld = with_sent(path / MEMBER, log)",
+        "withheld = False",
+        "tests/agent/test_agent_restoring_for_real.py::test_what_was_set_aside_is_offered_with_a_database_that_a_leader_has_sent",
+    ),
 )
