@@ -36,7 +36,7 @@ from msgspec.structs import replace
 
 from eco.core.model import DATABASE, MEMBER
 from eco.errors import Corrupt, Unavailable
-from eco.etcd import bolt, marks, salvage, tail, wal
+from eco.etcd import bolt, grafting, marks, salvage, tail, wal
 from eco.etcd.copies import copy, in_thread
 from eco.etcd.durable import Durable, explained, is_dir
 from eco.etcd.holdings import SENT
@@ -92,8 +92,7 @@ class Extracted(Struct, frozen=True):
     dropped: tuple[int, int | None] | None
     because: str
     kept_term: int = 0
-    """Of the entry `kept_index`; 0 where `db` tells it. A copy that is killed has not written down the last entries
-    that changed nothing, and each election adds one."""
+    """Of the entry `kept_index`; 0 where nothing was applied. `db` tells it, too, unless it is of etcd 3.4."""
 
 
 async def extract(  # noqa: PLR0913 - what to read, where to, with what, and whom to tell
@@ -205,6 +204,7 @@ class _Work(Struct, frozen=True):
                     await _control(fault, self.database, self.member, self.into, self.binaries)
                     reached = max(reached, await in_thread("reading the database", self._reached))
                 else:
+                    await in_thread("writing the database", _advance, db, term, index)
                     how = How.WHOLE if index == log.last_index else How.PART
                     return replace(_told(db, how, log, index, faults), kept_term=term)
             index = max(min(reached, index - 1), log.commit if log.commit < index else 0)
@@ -348,6 +348,12 @@ def _log(member: Path, held: int) -> tuple[wal.Log, wal.End | None, int]:
 def _read(database: Path) -> Database:
     with explained(database):
         return bolt.read(database)
+
+
+def _advance(database: Path, term: int, index: int) -> None:
+    """A copy that is killed has not written down the last entries that changed nothing, and each election adds one."""
+    with explained(database):
+        grafting.advance(database, term, index)
 
 
 def fullest(directory: Path, spare: Path | None = None) -> tuple[Path, Database]:

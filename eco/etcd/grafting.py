@@ -7,7 +7,7 @@ one transaction of bbolt would: new pages behind the old ones, and meta pages th
 old tree is written to, and nothing here knows what the tool's changes mean.
 
 No list of free pages is written: bbolt makes one when it opens such a file, as at every start of etcd on Linux.
-Nothing is synced, and a cut leaves no database: both functions are for drafts. The format is told in `eco.etcd.pages`.
+Nothing is synced, and a cut leaves no database: all this is for drafts. The format is told in `eco.etcd.pages`.
 """
 
 from __future__ import annotations
@@ -15,7 +15,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, BinaryIO, TypeAlias
 
 from eco.etcd import bolt
-from eco.etcd.facts import CLUSTER, KEY, MEMBERS, META, REMOVED, TERM
+from eco.etcd.facts import CLUSTER, INDEX, KEY, MEMBERS, META, REMOVED, TERM
 from eco.etcd.pages import (
     BRANCH,
     BRANCH_ELEMENT,
@@ -72,6 +72,17 @@ def graft(changed: Path, db: Path) -> None:
             buckets[KEY] = draft.extended(pages.edge(KEY, buckets[KEY]), made[KEY])
         taken = [name for name in made if name in (*_KEPT, *_EMPTIED) or name not in buckets]
         draft.commit(buckets | {name: draft.bucket(made[name]) for name in taken})
+
+
+def advance(db: Path, term: int, index: int) -> None:
+    """Have `db` say that this entry is the last that it has applied. Raises `Corrupt`, `OSError`."""
+    with bolt.opened(db) as opened, db.open("r+b") as file:
+        pages = opened()
+        draft, buckets = _Draft(file, pages.meta), pages.buckets()
+        meta = dict(pages.items(META, buckets[META])) | {INDEX: index.to_bytes(8)}
+        if TERM in meta:  # 3.4 has none
+            meta[TERM] = term.to_bytes(8)
+        draft.commit(buckets | {META: draft.bucket(sorted(meta.items()))})
 
 
 class _Draft:

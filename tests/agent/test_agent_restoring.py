@@ -13,6 +13,7 @@ from eco.core.model import MEMBER, Origin, Side, Snapshot
 from eco.errors import Bug, Corrupt, Refused, Unavailable
 from tests.agent.test_agent_act import disk, stamp
 from tests.agent.test_agent_claiming import SNAPSHOT, frozen, idle
+from tests.agent.world import database
 from tests.support import wait_until
 
 if TYPE_CHECKING:
@@ -157,6 +158,19 @@ async def test_what_an_extraction_dropped_is_said_and_raises_the_revisions(site:
     assert found is not None
     assert found.dropped.startswith("entries are dropped; the revision is")
     assert [lossy for _, lossy in a.tools.restored] == [True]
+
+
+async def test_the_log_tells_the_term_where_the_database_tells_none(site: Site) -> None:
+    a = await frozen(site)
+    a.tools.database = database(term=0)
+    a.data.stamp("test", replace(stamp(a), side=job(a).side))
+
+    await a.restoring.begin(job(a))
+    await idle(a)
+
+    found = disk(a).restored
+    assert found is not None
+    assert found.term == disk(a).last_term > 0
 
 
 async def test_a_disk_without_the_room_is_said_so_before_anything_is_written(site: Site) -> None:

@@ -602,7 +602,7 @@ class Tools:
         because = "entries are dropped" if self.dropped else "the log was applied whole"
         how = extract.How.PART if self.dropped else extract.How.WHOLE
         reached = log.last_term, log.last_index, log.last_index
-        return extract.Extracted(into / "db", how, *reached, self.dropped, because)
+        return extract.Extracted(into / "db", how, *reached, self.dropped, because, log.last_term)
 
     async def try_out(self, db: Path, into: Path, job: Job) -> None:
         """Every database starts."""

@@ -2,13 +2,15 @@
 
 from __future__ import annotations
 
+import json
 from contextlib import suppress
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
 import pytest
 
-from eco.etcd import wal
+from eco.errors import Corrupt
+from eco.etcd import bolt, wal
 from tests.e2e.gateway import NoAnswerError
 from tests.e2e.patience import eventually
 from tests.e2e.recovery import QUICK, destroy, lead, manifests, others, power_off, spoil_the_database
@@ -103,3 +105,35 @@ def test_of_a_database_that_is_lent(new_fleet: Callable[..., Fleet]) -> None:
 
     assert checked(fleet, image(lender), 1)[-1]["by"] == lender.name
     fleet.healthy(WELL)
+
+
+def is_outrun(fleet: Fleet, leader: Node) -> bool:
+    """Make an entry that changes nothing; whether the last sign of life tells of more than the leader's database."""
+    leader.etcd.delete("k/none")
+    with suppress(Corrupt, FileNotFoundError, StopIteration):  # either is being written
+        beaten: int = json.loads(next(fleet.store.rglob("alive.json")).read_text())["index"]
+        return bolt.read(leader.data / "member/snap/db").consistent_index < beaten
+    return False
+
+
+def test_the_final_one_has_the_entries_that_changed_nothing(new_fleet: Callable[..., Fleet]) -> None:
+    """Without them it falls short of the last sign of life, and they are called lost."""
+    fleet = new_fleet(extra=QUICK)
+    fleet.start()
+    fleet.healthy(BEGINS)
+    last = fleet.leader()
+    last.ask("snapshot")
+    eventually(partial(is_outrun, fleet, last), BEGINS, "a sign of life", explain=fleet.picture)
+    power_off(fleet.nodes.values())
+    log = wal.read(last.data / "member/wal")
+
+    last.revive()
+    eventually(last.etcd_pid, BEGINS, "its etcd runs", explain=fleet.picture)
+    assert last.stop() == 0
+    final = checked(fleet, last.data, 1)[-1]
+    destroy(fleet.nodes.values())
+    fleet.start()
+    fleet.healthy(WELL)
+
+    assert not fleet.founded()[-1]["loss"]["until"], fleet.founded()[-1]["loss"]
+    assert (final["term"], final["consistent_index"]) == (log.last_term, log.last_index)

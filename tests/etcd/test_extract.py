@@ -154,6 +154,25 @@ async def test_what_a_log_alone_holds_is_kept(each: Bench) -> None:
     assert extracted.kept_index == log.last_index == bolt.read(extracted.db).consistent_index
 
 
+async def test_the_result_tells_of_last_entries_that_changed_nothing(each: Bench) -> None:
+    """A final snapshot is made of it, and ranks by what it tells."""
+    servers = each.cluster()
+    async with serving(servers, each.client):
+        await each.stored.put(servers[0], "early")
+        leader, heir, _ = await leader_first(servers, each.client)
+        await wait_until(lambda: is_applied(heir), SECONDS, "its database holds its log")
+        await each.client.move_leader(leader.urls, (await each.client.status(heir.urls)).member_id)
+        await each.stored.call(heir, "KV.DeleteRange", "DeleteRangeRequest", key=b"none")
+        heir.kill()
+        log = wal.read(heir.wal)
+
+        extracted = await each.extract(heir.directory / "member")
+
+        told = bolt.check(extracted.db)
+        assert (told.term, told.consistent_index) == (log.last_term, log.last_index)
+        assert set(await each.holds(extracted.db)) == {"early"}
+
+
 async def test_without_our_record_the_tail_is_lost(each: Bench) -> None:
     """The positive control: the same directory, the same etcd, but for the commit index."""
     servers = each.cluster()

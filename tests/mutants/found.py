@@ -2711,13 +2711,6 @@ FOUND = (
         "tests/sim/test_nodes_without_the_store.py::test_so_does_one_whose_volume_goes_under_its_running_agent",
     ),
     mutant(
-        "found: what a log gives in part has the term of its last write",
-        "eco/agent/restoring.py",
-        "term=term or told.term,",
-        "term=told.term,",
-        "tests/agent/test_agent_restoring_for_real.py::test_what_a_log_gives_in_part_ends_in_the_term_of_its_last_election",
-    ),
-    mutant(
         "found: uncounted: what a leader has sent is no change",
         "eco/core/schedule.py",
         "reaches(newest, status.term, status.raft_index)",
@@ -2758,5 +2751,19 @@ FOUND = (
         "log, withheld = with_sent(path / MEMBER, log)",
         "withheld = False",
         "tests/agent/test_agent_restoring_for_real.py::test_what_was_set_aside_is_offered_with_a_database_that_a_leader_has_sent",
+    ),
+    mutant(
+        "found: what a log gives in part has the term of its last write",
+        "eco/agent/restoring.py",
+        "term=term or told.term,",
+        "term=told.term,",
+        "tests/agent/test_agent_restoring.py::test_the_log_tells_the_term_where_the_database_tells_none",
+    ),
+    mutant(
+        "found: a log's database lacks the last entries that changed nothing",
+        "eco/etcd/extract.py",
+        "grafting.advance(database, term, index)",
+        "pass",
+        "tests/etcd/test_extract.py::test_the_result_tells_of_last_entries_that_changed_nothing",
     ),
 )
