@@ -38,13 +38,14 @@ _LONGEST = 1 << 20
 class Aside(Struct, frozen=True):
     """A data set that was set aside, and the cluster and registry it is of. `read_of` are the names, sizes,
     times and inodes of the files that were read. `partly`: the disk did not give all of them; without its database, its
-    log counts alone."""
+    log counts alone. `withheld`: nor one that a leader had sent."""
 
     data: DataSet
     cluster: str = ""
     registry_id: str = ""
     read_of: tuple[tuple[str, int, int, int], ...] = ()
     partly: bool = False
+    withheld: bool = False
 
 
 def look(old: Path, holder: str, known: Mapping[str, Aside], durable: Durable) -> dict[str, Aside]:
@@ -72,7 +73,7 @@ def _read(path: Path, holder: str, known: Aside | None, durable: Durable) -> Asi
     try:
         segments = wal.segments_if_any(path / MEMBER / "wal")
         read_of = tuple(map(version, (*segments, *([stamp] if exists(stamp) else []))))
-        for database in _databases(path):
+        for database in (path / MEMBER / DATABASE, *sent_to(path / MEMBER)):
             with suppress(OSError):  # the log counts without it then
                 read_of += (version(database),)
         if known is not None and read_of and known.read_of == read_of:
@@ -90,15 +91,13 @@ def _read(path: Path, holder: str, known: Aside | None, durable: Durable) -> Asi
 
 def _stands(remembered: Aside, path: Path) -> bool:
     """Whether it is of this place, and the log has no more to be held against than it had then."""
-    for database in _databases(path) if remembered.partly else ():
+    if remembered.partly:
         with suppress(OSError, Corrupt):
-            bolt.read(database)
+            bolt.read(path / MEMBER / DATABASE)
             return False
-    return remembered.data.place == path.name
-
-
-def _databases(path: Path) -> list[Path]:
-    return [path / MEMBER / DATABASE, *sent_to(path / MEMBER)]
+    data = remembered.data
+    reach = wal.Log(last_term=data.last_term, last_index=data.last_index)
+    return data.place == path.name and (not remembered.withheld or with_sent(path / MEMBER, reach)[1])
 
 
 def _unread(holder: str, place: str, fault: OSError) -> Aside:
@@ -138,4 +137,4 @@ def _judged(path: Path, holder: str, raw: bytes) -> Aside:
     data = replace(data, generation=stamp.generation, incarnation=stamp.incarnation)
     if not log.damage and "" not in (stamp.cluster_id, log.cluster_id) and stamp.cluster_id != log.cluster_id:
         data = replace(data, damage=f"its log is of cluster {log.cluster_id}, its stamp of {stamp.cluster_id}")
-    return Aside(data, stamp.cluster, stamp.registry_id, partly=partly or withheld)
+    return Aside(data, stamp.cluster, stamp.registry_id, partly=partly, withheld=withheld)

@@ -399,7 +399,7 @@ class EtcdDirectory:
 
         What the disk did not give is asked for again, but not beside an etcd that runs: it may be slow.
         """
-        known = {name: aside for name, aside in self._asides.items() if running or not aside.partly}
+        known = {name: aside for name, aside in self._asides.items() if running or not (aside.partly or aside.withheld)}
         self._asides = asides.look(self._old, self._me, known, self._durable)
         mine = (stamp.cluster, stamp.registry_id)
         return tuple(

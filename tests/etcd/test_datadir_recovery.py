@@ -388,6 +388,49 @@ def test_a_log_is_not_read_again_at_every_look_while_its_database_cannot_be(
     assert data.look(running=False) == first
 
 
+@pytest.mark.parametrize("unreadable", ["snap/db", "snap/*.snap.db"])
+def test_nor_where_one_of_two_old_databases_can_be(
+    unreadable: str, data: EtcdDirectory, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    data.stamp("test", OLD)
+    write_member(data.path, "a1", "c1")
+    (data.path / "member" / "snap" / f"{25:016x}.snap.db").write_bytes(database(25, term=2))
+    data.set_aside("aside", "damaged", replace(THEN, generation=0))
+    monkeypatch.setattr(os, "pread", failing(data, unreadable))
+    first = data.look(running=False)
+
+    (segment,) = data.path.rglob("*.wal")
+    was = segment.stat()
+    segment.write_bytes(b"\xff" * was.st_size)  # only who reads it finds out
+    os.utime(segment, ns=(was.st_atime_ns, was.st_mtime_ns))
+
+    assert data.look(running=False) == first
+
+
+def test_a_sent_database_that_leads_no_further_is_not_read_whole(
+    data: EtcdDirectory, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """That takes seconds a gigabyte, and the watchdog gives a look ten."""
+    data.stamp("test", OLD)
+    write_member(data.path, "a1", "c1")
+    (data.path / "member" / "snap" / f"{1:016x}.snap.db").write_bytes(database(1, term=2))
+    data.set_aside("aside", "damaged", replace(THEN, generation=0))
+    (sent,) = data.path.rglob("*.snap.db")
+    pread, reads = os.pread, list[bool]()
+
+    def counted(file: int, size: int, at: int) -> bytes:
+        reads.append(os.path.samestat(os.fstat(file), sent.stat()))
+        return pread(file, size, at)
+
+    monkeypatch.setattr(os, "pread", counted)
+    data.look(running=False)
+    by_the_look = sum(reads)
+    reads.clear()
+    bolt.read(sent)
+
+    assert by_the_look == sum(reads)
+
+
 def test_data_sets_that_were_set_aside_are_told_with_their_ends(data: EtcdDirectory) -> None:
     data.stamp("test", replace(OLD, pledge=None, side=None))
     write_member(data.path, "a1", "c1")

@@ -748,6 +748,8 @@ async def test_what_was_acknowledged_before_a_committed_entry_that_etcd_dies_of_
     extracted = await each.extract(member)
 
     assert (extracted.how, extracted.dropped) == (How.PART, (log.last_index, log.last_index))
+    told = bolt.check(extracted.db)
+    assert (told.term, told.consistent_index) == (log.last_term, log.last_index - 1)
     assert {"key/0", "key/1", "key/2"} <= set(await each.holds(extracted.db))
 
 

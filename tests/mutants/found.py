@@ -2766,4 +2766,18 @@ FOUND = (
         "pass",
         "tests/etcd/test_extract.py::test_the_result_tells_of_last_entries_that_changed_nothing",
     ),
+    mutant(
+        "found: sent databases: one that leads no further is read whole",
+        "eco/etcd/holdings.py",
+        "sent = bolt.read(path)",
+        "sent = bolt.check(path)",
+        "tests/etcd/test_datadir_recovery.py::test_a_sent_database_that_leads_no_further_is_not_read_whole",
+    ),
+    mutant(
+        "found: sent databases: an old log is read at every look while one cannot be",
+        "eco/etcd/asides.py",
+        "not remembered.withheld or with_sent(path / MEMBER, reach)[1]",
+        "not remembered.withheld",
+        "tests/etcd/test_datadir_recovery.py::test_nor_where_one_of_two_old_databases_can_be",
+    ),
 )
