@@ -39,7 +39,7 @@ from eco.errors import Corrupt, Unavailable
 from eco.etcd import bolt, grafting, marks, salvage, tail, wal
 from eco.etcd.copies import copy, in_thread
 from eco.etcd.durable import Durable, explained, is_dir
-from eco.etcd.holdings import SENT
+from eco.etcd.holdings import SENT, with_sent
 from eco.etcd.replay import DEFAULTS, Applying, replay
 
 if TYPE_CHECKING:
@@ -124,6 +124,7 @@ async def extract(  # noqa: PLR0913 - what to read, where to, with what, and who
     extracted = await work.best()
     if spare is not None and extracted.how is How.RAW:
         raise Corrupt(f"the log does not go on from {spare.name}: {extracted.because}")
+    extracted = await in_thread("reading the database", _short_of_sent, member, extracted)
     if extracted.dropped and not work.database.consistent_index:
         gained = await in_thread("reading the database", _read, extracted.db)
         if gained.revision <= 1:
@@ -377,6 +378,23 @@ def fullest(directory: Path, spare: Path | None = None) -> tuple[Path, Database]
     if not found:
         raise Corrupt("; ".join(faults) or f"there is no database in {directory}")
     return max(found, key=lambda one: one[1].consistent_index)
+
+
+def _short_of_sent(member: Path, extracted: Extracted) -> Extracted:
+    """The member was offered with what a leader has sent it. Where that could not be used, other data may be better."""
+    read = wal.Log(last_term=extracted.last_term, last_index=extracted.last_index)
+    log, withheld = with_sent(member, read)
+    if withheld:
+        raise Unavailable(f"the disk does not give a database that a leader has sent to {member}")
+    if log == read:
+        return extracted
+    return replace(
+        extracted,
+        last_term=log.last_term,
+        last_index=log.last_index,
+        dropped=(extracted.kept_index + 1, None),
+        because=f"{extracted.because}; a leader has sent a database up to entry {log.last_index}, which is of no use",
+    )
 
 
 def _check_history(member: Path, spare: Path, told: Database) -> None:

@@ -190,19 +190,17 @@ def sent_to(member: Path) -> list[Path]:
 
 def with_sent(member: Path, log: wal.Log) -> tuple[wal.Log, bool]:
     """A recovery can use a database that a leader has sent, although the log does not tell of it yet: the log with the
-    last entry of either, and whether the disk has kept one of them back. Only one that leads further is read whole:
-    that takes seconds a gigabyte."""
-    last, partly = (log.last_term, log.last_index), False
+    last entry of either, and whether the disk has kept one of them back. Its first pages tell: all of them take
+    seconds a gigabyte, for which the watchdog leaves a look no time. Whether it is sound shows in the extraction."""
+    lasts, partly = [(log.last_term, log.last_index)], False
     for path in sent_to(member):
         try:
             with suppress(Corrupt):
                 sent = bolt.read(path)
-                if (sent.term, sent.consistent_index) > last:
-                    bolt.check(path)
-                    last = sent.term, sent.consistent_index
+                lasts.append((sent.term, sent.consistent_index))
         except OSError:
             partly = True
-    term, index = last
+    term, index = max(lasts)
     return replace(log, last_term=term, last_index=index), partly
 
 

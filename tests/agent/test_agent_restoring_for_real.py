@@ -17,7 +17,8 @@ from msgspec.structs import replace
 
 from eco.agent.restoring import EtcdTools, Job, Restoring
 from eco.clock import now
-from eco.core.model import MEMBER, Data, Origin, Side, Stamp
+from eco.core.model import MEMBER, Data, Origin, Pledge, Side, Stamp
+from eco.core.survivors import offered
 from eco.errors import Corrupt, Refused, Unavailable
 from eco.etcd import bolt, tail, wal
 from eco.etcd.client import EtcdClient
@@ -34,7 +35,7 @@ if TYPE_CHECKING:
     from collections.abc import AsyncGenerator, Callable
     from pathlib import Path
 
-    from eco.core.model import Pledge, Restored, Snapshot, Work
+    from eco.core.model import Restored, Snapshot, Work
     from eco.etcd.install import Binaries
     from tests.support import Addresses
 
@@ -376,7 +377,7 @@ async def test_a_database_that_a_leader_has_sent_is_lent_in_place_of_an_older_on
     assert lent == sent
 
 
-async def sent_to(behind: Path, etcd_binaries: Binaries, addresses: Addresses) -> Path:
+async def sent_to(behind: Path, etcd_binaries: Binaries, addresses: Addresses, *more: str) -> Path:
     """Make the directory of a member that ended before it put a leader's database in its place, and return that."""
     (server,) = founders(etcd_binaries.etcd, addresses.several(1), behind.parent)
     client, stored = EtcdClient(), Stored()
@@ -384,7 +385,7 @@ async def sent_to(behind: Path, etcd_binaries: Binaries, addresses: Addresses) -
         await stored.put(server, "early")
     shutil.copytree(server.directory, behind)
     async with serving([server], client):
-        await stored.put(server, "late")
+        await stored.put(server, *more, "late")
         raw = b"".join([chunk async for chunk in client.snapshot(server.urls)])[:-32]
         index = (await client.status(server.urls)).applied_index
     await stored.close()
@@ -418,6 +419,24 @@ async def test_what_was_set_aside_is_offered_with_a_database_that_a_leader_has_s
 
     assert b"late" in extracted.db.read_bytes()
     assert aside.last_index == extracted.kept_index
+
+
+async def test_a_log_is_offered_without_a_sent_database_that_turns_out_to_be_damaged(
+    etcd_binaries: Binaries, addresses: Addresses, tmp_path: Path
+) -> None:
+    """Else it would outrank another survivor that holds more."""
+    sent = await sent_to(behind := tmp_path / "behind", etcd_binaries, addresses, *(f"k/{n}" for n in range(200)))
+    rot(sent, b"k/100")
+    data, side = claimed(Server(etcd_binaries.etcd, "a", addresses.fresh(), behind), Pledge(2, ()))
+    worker = Restoring(data, Archive(MemoryStore(), "k"), EtcdTools(etcd_binaries, 1000), now, lambda: None)
+    assert data.look(running=False).last_index == bolt.read(sent).consistent_index
+
+    await worker.begin(Job(side, behind / "member", "a", "http://127.0.0.1:2380"))
+    await wait_until(lambda: over(worker, set()), 60, "it is made ready")
+
+    disk = offered(data.look(running=False), worker.work, side.number)
+    data.close()
+    assert 0 < disk.last_index <= wal.read(behind / "member" / "wal").last_index
 
 
 async def test_a_log_goes_on_from_the_database_of_a_member_that_was_removed(

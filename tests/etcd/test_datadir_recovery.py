@@ -407,13 +407,14 @@ def test_nor_where_one_of_two_old_databases_can_be(
     assert data.look(running=False) == first
 
 
-def test_a_sent_database_that_leads_no_further_is_not_read_whole(
-    data: EtcdDirectory, monkeypatch: pytest.MonkeyPatch
+@pytest.mark.parametrize("index", [1, 25])
+def test_a_look_does_not_read_a_sent_database_whole(
+    index: int, data: EtcdDirectory, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """That takes seconds a gigabyte, and the watchdog gives a look ten."""
     data.stamp("test", OLD)
     write_member(data.path, "a1", "c1")
-    (data.path / "member" / "snap" / f"{1:016x}.snap.db").write_bytes(database(1, term=2))
+    (data.path / "member" / "snap" / f"{index:016x}.snap.db").write_bytes(database(index, term=2))
     data.set_aside("aside", "damaged", replace(THEN, generation=0))
     (sent,) = data.path.rglob("*.snap.db")
     pread, reads = os.pread, list[bool]()

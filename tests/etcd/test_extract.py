@@ -828,11 +828,12 @@ async def test_a_database_that_a_leader_sent_and_that_has_lost_a_page_does_not_h
 
     assert bolt.check(extracted.db).consistent_index <= log.last_index
     _, found = Holdings(member).look(running=False, whole=True)
+    assert found.log.last_index == told.consistent_index
     if marked:  # the member has given its word for more than is left
         assert extracted.dropped == (extracted.kept_index + 1, told.consistent_index)
     else:
+        assert extracted.dropped == (extracted.kept_index + 1, None)
         assert await bench.holds(extracted.db) == truth
-        assert found.log.last_index == log.last_index
 
 
 async def test_a_log_is_applied_beyond_its_own_members_removal(each: Bench) -> None:

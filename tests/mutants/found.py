@@ -2767,11 +2767,11 @@ FOUND = (
         "tests/etcd/test_extract.py::test_the_result_tells_of_last_entries_that_changed_nothing",
     ),
     mutant(
-        "found: sent databases: one that leads no further is read whole",
+        "found: sent databases: a look reads one whole",
         "eco/etcd/holdings.py",
         "sent = bolt.read(path)",
         "sent = bolt.check(path)",
-        "tests/etcd/test_datadir_recovery.py::test_a_sent_database_that_leads_no_further_is_not_read_whole",
+        "tests/etcd/test_datadir_recovery.py::test_a_look_does_not_read_a_sent_database_whole",
     ),
     mutant(
         "found: sent databases: an old log is read at every look while one cannot be",
@@ -2779,5 +2779,12 @@ FOUND = (
         "not remembered.withheld or with_sent(path / MEMBER, reach)[1]",
         "not remembered.withheld",
         "tests/etcd/test_datadir_recovery.py::test_nor_where_one_of_two_old_databases_can_be",
+    ),
+    mutant(
+        "found: sent databases: a damaged one stays on offer",
+        "eco/etcd/extract.py",
+        "    if log == read:",
+        "    if log:",
+        "tests/agent/test_agent_restoring_for_real.py::test_a_log_is_offered_without_a_sent_database_that_turns_out_to_be_damaged",
     ),
 )
