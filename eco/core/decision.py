@@ -132,7 +132,7 @@ class Memory(Struct, frozen=True):
     alive_moved: float | None = None
     """When the `alive` counter was last seen to have moved: somebody serves."""
     alive_after: float | None = None
-    """When the registry had last been asked before that: it has moved later than this."""
+    """When the registry had last been asked before that counter was seen to have risen: it rose later than this."""
     ticket: str = ""
     """As the leader's agent: whose turn it is to stop, or to start its etcd anew."""
     aloof: tuple[str, float] | None = None

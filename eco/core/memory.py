@@ -79,7 +79,7 @@ def remember(view: View, memory: Memory, policy: Policy) -> Memory:
         lack=forgetting.lack(view, memory),
         alive=alive,
         alive_moved=view.o.now if _has_moved(memory.alive, alive) else memory.alive_moved,
-        alive_after=memory.asked if _has_moved(memory.alive, alive) else memory.alive_after,
+        alive_after=memory.asked if _has_risen(memory.alive, alive) else memory.alive_after,
     )
 
 
@@ -215,6 +215,11 @@ def _leader_agent_lives(view: View) -> bool:
 
 def _has_moved(before: tuple[int, float] | None, alive: tuple[int, float] | None) -> bool:
     return before is not None and alive is not None and before[0] != alive[0]
+
+
+def _has_risen(before: tuple[int, float] | None, alive: tuple[int, float] | None) -> bool:
+    """A counter that falls tells of a store that was emptied or set back, and of no leader."""
+    return before is not None and alive is not None and before[0] < alive[0]
 
 
 def _alive(view: View, memory: Memory, policy: Policy) -> tuple[int, float] | None:

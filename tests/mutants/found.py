@@ -2787,4 +2787,11 @@ FOUND = (
         "    if log:",
         "tests/agent/test_agent_restoring_for_real.py::test_a_log_is_offered_without_a_sent_database_that_turns_out_to_be_damaged",
     ),
+    mutant(
+        "found: a counter that falls is told as a leader's sign of life",
+        "eco/core/memory.py",
+        "before[0] < alive[0]",
+        "before[0] != alive[0]",
+        "tests/sim/test_restored_stores.py::test_a_sign_of_life_that_the_store_has_lost_tells_of_no_cluster_that_serves",
+    ),
 )

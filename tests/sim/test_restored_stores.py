@@ -11,6 +11,7 @@ from msgspec.structs import replace
 
 from eco.core.model import Data, Disk, Medium, Observation, Stamp, Stopped, Verdict
 from eco.core.sight import Known, Unknown
+from eco.core.tick import CUT_OFF
 from eco.errors import Refused, Unavailable
 from eco.orders.wishes import Wish, request
 from eco.sim.disk import Volume
@@ -660,3 +661,45 @@ def test_a_survivor_whose_etcd_has_run_since_the_birth_gives_an_emptied_store_it
         await stage.until(healthy("abc"), LONG, "recovered")
 
     told("abc", story)
+
+
+@pytest.mark.parametrize("emptied", [True, False])
+def test_a_sign_of_life_that_the_store_has_lost_tells_of_no_cluster_that_serves(*, emptied: bool) -> None:
+    async def story(stage: Stage) -> None:
+        await stage.for_seconds(30)
+        copy = {} if emptied else dict(stage.store.objects)
+        await stage.for_seconds(60)
+        for name in "bc":
+            stage.machines[name].lose_power()
+        await stage.for_seconds(60)
+
+        restore(stage, copy)
+        if emptied:
+            await stage.for_seconds(30)
+            await recover(stage, "a")
+        await stage.for_seconds(40)
+
+        assert not says_it_is_cut_off(stage)
+
+    told("abc", story)
+
+
+def test_who_is_cut_off_says_so_although_the_store_was_set_back() -> None:
+    async def story(stage: Stage) -> None:
+        await stage.for_seconds(30)
+        copy = dict(stage.store.objects)
+        await stage.for_seconds(120)
+
+        isolate(stage, "a")
+        restore(stage, copy)
+
+        await stage.until(says_it_is_cut_off, 120, "told")
+
+    told("abc", story)
+
+
+def says_it_is_cut_off(stage: Stage) -> bool:
+    agent = stage.machines["a"].agent
+    assert agent is not None
+    assert agent.page is not None
+    return CUT_OFF in agent.page.alarms
