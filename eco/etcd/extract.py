@@ -124,7 +124,7 @@ async def extract(  # noqa: PLR0913 - what to read, where to, with what, and who
     extracted = await work.best()
     if spare is not None and extracted.how is How.RAW:
         raise Corrupt(f"the log does not go on from {spare.name}: {extracted.because}")
-    extracted = await in_thread("reading the database", _short_of_sent, member, extracted)
+    extracted = await in_thread("reading the database", _short_of_sent, member, work.database, extracted)
     if extracted.dropped and not work.database.consistent_index:
         gained = await in_thread("reading the database", _read, extracted.db)
         if gained.revision <= 1:
@@ -380,9 +380,10 @@ def fullest(directory: Path, spare: Path | None = None) -> tuple[Path, Database]
     return max(found, key=lambda one: one[1].consistent_index)
 
 
-def _short_of_sent(member: Path, extracted: Extracted) -> Extracted:
+def _short_of_sent(member: Path, base: Database, extracted: Extracted) -> Extracted:
     """The member was offered with what a leader has sent it. Where that could not be used, other data may be better."""
-    read = wal.Log(last_term=extracted.last_term, last_index=extracted.last_index)
+    term, index = max((extracted.last_term, extracted.last_index), (base.term, base.consistent_index))
+    read = wal.Log(last_term=term, last_index=index)
     log, withheld = with_sent(member, read)
     if withheld:
         raise Unavailable(f"the disk does not give a database that a leader has sent to {member}")

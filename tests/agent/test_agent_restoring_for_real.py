@@ -418,7 +418,7 @@ async def test_what_was_set_aside_is_offered_with_a_database_that_a_leader_has_s
     extracted = await EtcdTools(etcd_binaries, 1000).extract(member, tmp_path / "extracted", lambda *_: None)
 
     assert b"late" in extracted.db.read_bytes()
-    assert aside.last_index == extracted.kept_index
+    assert (aside.last_index, extracted.dropped) == (extracted.kept_index, None)
 
 
 async def test_a_log_is_offered_without_a_sent_database_that_turns_out_to_be_damaged(

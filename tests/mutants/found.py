@@ -2794,4 +2794,11 @@ FOUND = (
         "before[0] != alive[0]",
         "tests/sim/test_restored_stores.py::test_a_sign_of_life_that_the_store_has_lost_tells_of_no_cluster_that_serves",
     ),
+    mutant(
+        "found: sent databases: one that was used is told as a loss",
+        "eco/etcd/extract.py",
+        "max((extracted.last_term, extracted.last_index), (base.term, base.consistent_index))",
+        "extracted.last_term, extracted.last_index",
+        "tests/agent/test_agent_restoring_for_real.py::test_what_was_set_aside_is_offered_with_a_database_that_a_leader_has_sent",
+    ),
 )
