@@ -507,7 +507,10 @@ class Backups:
 
     @property
     def fails(self) -> bool:
-        """Another had better take them."""
+        """Another had better take them. A leader takes none but the final one: only the others' tell it that it lacks
+        the key. Before a stop that does not count, or who alone has a wrong key would stay the owner."""
+        if self._locked and self._last is not None and _ends(self._last.o):
+            return True
         barred = self._abroad or (self._last is not None and (self._last.unshared or self._last.disk is None))
         return barred or (self._failures >= TIRED and self._failed_lately)
 

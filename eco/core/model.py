@@ -373,8 +373,9 @@ class ArchiveView(Struct, frozen=True):
         return self.misnamed and f"{self.misnamed} is not read: {rename}"
 
     def above(self, keys: Mapping[str, str]) -> dict[str, str]:
-        """Those of `condemned` or `unread` that rank above the best snapshot by their names."""
-        best = next((s.key for s in reversed(self.snapshots) if not s.original), "")
+        """Those of `condemned` or `unread` that may rank above the best snapshot by their names. The revision of one
+        that is `unsure` of its end is no measure: a later leader may have replaced that with less."""
+        best = next((s.key for s in reversed(self.snapshots) if not s.original and not s.unsure), "")
         return {key: because for key, because in keys.items() if key > best}
 
     @property

@@ -227,7 +227,7 @@ class Archive:
             return self._at(snapshot.key)
 
         async with aclosing(stream), aclosing(writing.parts(stream)) as parts:
-            if not await _settled(self._store.upload(parts, key), lambda: self.holds(snapshot)):
+            if not await _settled(self._store.upload(parts, key), lambda: self._has_data(snapshot)):
                 raise Unavailable(f"{snapshot.key} was taken at the very same time; the next one has another name")
         await self._describe(snapshot)
         return snapshot
@@ -240,7 +240,14 @@ class Archive:
         return frozenset(self._known)
 
     async def holds(self, snapshot: Snapshot) -> bool:
-        """As `eco.ports.Archive.holds`. What has not passed to its end has no name."""
+        """As `eco.ports.Archive.holds`. The manifest is read anew: who restores will not remember it."""
+        key = naming.manifest_key(snapshot.key)
+        raw = await self._store.read(self._at(key))
+        is_described = raw is not None and naming.described(raw, key, self._cluster) == snapshot
+        return is_described and await self._has_data(snapshot)
+
+    async def _has_data(self, snapshot: Snapshot) -> bool:
+        """Whether what lies under its name is its very data. What has not passed to its end has no name."""
         if not snapshot.key:
             return False
         digest = hashlib.sha256()

@@ -665,6 +665,21 @@ async def test_without_its_key_a_node_stores_nothing_and_another_takes_over(stag
     assert any("there is no key to encrypt snapshots with" in alarm for alarm in stage.backups.alarms())
 
 
+async def test_a_leader_without_the_key_does_not_offer_to_take_the_final_one(site: Site, tmp_path: Path) -> None:
+    """It takes none while all serve, so that it has never failed."""
+    stage = Stage(site, "b")
+    keyfile.make(tmp_path / "key", "today")
+    equip(stage, KeyFiles(tmp_path / "key"))
+    await stage.backups.final(stage.look(), left(stage, 41, 41))
+
+    equip(stage, KeyFiles(tmp_path / "gone"))
+    await later(stage)
+    assert not stage.backups.fails, "it may be the key of the newest that is wrong"
+
+    stage.backups.seen(replace(stage.look(), intent=m.Intent(stopping_since=stage.time.now())))
+    assert stage.backups.fails
+
+
 async def test_one_that_takes_for_ever_is_given_up(stage: Stage) -> None:
     stage.backups.least = 0.05
     stage.etcd.held = asyncio.Event()
@@ -972,6 +987,17 @@ async def test_a_final_one_is_not_left_out_for_one_that_is_rotten(stage: Stage) 
     await stage.backups.final(stage.look(), left(stage, 41, 41))
 
     assert await stage.taken() == [41, 41]
+
+
+async def test_nor_for_one_whose_manifest_has_rotted_since_it_was_read(stage: Stage) -> None:
+    await stage.turn()
+    (newest,) = (await stage.archive.look()).snapshots
+    stage.store.objects[f"k/{naming.manifest_key(newest.key)}"] = b"rotten"
+
+    await stage.backups.final(stage.look(), left(stage, 41, 41))
+
+    keep_in(stage, stage.store)
+    assert await stage.taken() == [41]
 
 
 def read_slowly(stage: Stage, meanwhile: Callable[[], object]) -> None:

@@ -2801,4 +2801,25 @@ FOUND = (
         "extracted.last_term, extracted.last_index",
         "tests/agent/test_agent_restoring_for_real.py::test_what_was_set_aside_is_offered_with_a_database_that_a_leader_has_sent",
     ),
+    mutant(
+        "found: final snapshots: a leader without the key is an heir",
+        "eco/agent/backup.py",
+        "if self._locked and self._last is not None and _ends(self._last.o):",
+        "if False:",
+        "tests/agent/test_agent_backup.py::test_a_leader_without_the_key_does_not_offer_to_take_the_final_one",
+    ),
+    mutant(
+        "found: final snapshots: a manifest is not read back",
+        "eco/snapshots/archive.py",
+        "raw is not None and naming.described(raw, key, self._cluster) == snapshot",
+        "raw is not None",
+        "tests/agent/test_agent_backup.py::test_nor_for_one_whose_manifest_has_rotted_since_it_was_read",
+    ),
+    mutant(
+        "found: final snapshots: an end that nobody followed hides what is unread",
+        "eco/core/model.py",
+        "if not s.original and not s.unsure",
+        "if not s.original",
+        "tests/sim/test_final_snapshots.py::test_nor_does_it_take_the_place_of_one_that_cannot_be_read",
+    ),
 )

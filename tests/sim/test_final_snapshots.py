@@ -2,9 +2,14 @@
 
 from __future__ import annotations
 
+import json
+from typing import TYPE_CHECKING
+
 import pytest
 
+from eco.sim.agent import CLUSTER
 from eco.sim.stage import Stage, healthy
+from eco.snapshots.naming import manifest_key
 from tests.sim.stories import (
     INSTANT,
     LONG,
@@ -17,8 +22,12 @@ from tests.sim.stories import (
     stop_before_the_store_is_back,
     told,
     wipe,
+    wipe_all,
 )
 from tests.sim.test_reverts_and_more import off, on
+
+if TYPE_CHECKING:
+    from eco.core.model import Snapshot
 
 
 def test_the_final_snapshot_outlasts_a_store_that_fails_for_some_seconds() -> None:
@@ -176,5 +185,58 @@ def test_what_the_log_alone_holds_outlasts_a_store_that_fails_after_the_database
         await stage.until(lambda _: last.agent is None, WELL, "stopped")
 
         assert files.log in [stored.log for stored in stage.judge.stored.values()]
+
+    told("abc", story)
+
+
+async def stop_after_a_final_snapshot_that_nobody_followed(stage: Stage, seconds: float) -> Snapshot:
+    """The leader logs many writes alone, and stops. The others serve without those for so long, and stop as well."""
+    await stage.for_seconds(60)
+    first, others = leader(stage), [machine.name for machine in followers(stage)]
+    off(stage, others)
+    files = first.volume.files
+    assert files is not None
+    assert files.log is not None
+    for write in range(10**6, 10**6 + 500):
+        files.log = files.log.then(files.log.term, write)
+    first.stop_agent()
+    await stage.until(lambda _: first.agent is None, WELL, "stopped")
+    unfollowed = stage.snapshots[max(stage.snapshots)]
+
+    on(stage, others)
+    await stage.for_seconds(seconds)
+    await stop_all(stage)
+    assert unfollowed.key == max(stage.snapshots)
+    assert unfollowed.consistent_index > max(s.consistent_index for s in stage.snapshots.values() if s != unfollowed)
+    return unfollowed
+
+
+@pytest.mark.parametrize("seconds", [15, 200])
+def test_a_final_snapshot_that_nobody_followed_yields_to_a_shorter_one_of_a_later_term(seconds: float) -> None:
+    async def story(stage: Stage) -> None:
+        unfollowed = await stop_after_a_final_snapshot_that_nobody_followed(stage, seconds)
+
+        await said_after_all_disks_are_lost(stage)
+
+        assert stage.snapshots[stage.judge.charters[2].source].term > unfollowed.term
+
+    told("abc", story, snapshots_every=60)
+
+
+def test_nor_does_it_take_the_place_of_one_that_cannot_be_read() -> None:
+    """Names tell of revisions, and its own is the higher."""
+
+    async def story(stage: Stage) -> None:
+        unfollowed = await stop_after_a_final_snapshot_that_nobody_followed(stage, 15)
+        later = [f"{CLUSTER}/{manifest_key(s.key)}" for s in stage.snapshots.values() if s.term > unfollowed.term]
+        manifests = {key: stage.store.objects[key] for key in later}
+        stage.store.objects |= {key: json.dumps(json.loads(manifests[key]) | {"version": 9}).encode() for key in later}
+
+        wipe_all(stage)
+        await stage.for_seconds(LONG)
+
+        assert not founded(2)(stage)
+        stage.store.objects |= manifests
+        await said_after_all_disks_are_lost(stage)
 
     told("abc", story)
