@@ -240,7 +240,9 @@ class Archive:
         return frozenset(self._known)
 
     async def holds(self, snapshot: Snapshot) -> bool:
-        """As `eco.ports.Archive.holds`. The manifest is read anew: who restores will not remember it."""
+        """As `eco.ports.Archive.holds`. Manifest and key are read anew: who restores will not remember them."""
+        if snapshot.seal:
+            await self._opening(snapshot, snapshot.seal)
         key = naming.manifest_key(snapshot.key)
         raw = await self._store.read(self._at(key))
         is_described = raw is not None and naming.described(raw, key, self._cluster) == snapshot

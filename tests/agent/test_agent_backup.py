@@ -654,6 +654,30 @@ async def test_one_that_is_not_encrypted_after_one_that_is_raises_an_alarm(stage
     )
 
 
+@pytest.mark.parametrize("occasion", ["a day", "a person", "the stop"])
+async def test_one_whose_key_was_written_over_stands_for_nothing(stage: Stage, tmp_path: Path, occasion: str) -> None:
+    """Nothing is written meanwhile, so that no other would come."""
+    keyfile.make(tmp_path / "key", "yesterday")
+    equip(stage, KeyFiles(tmp_path / "key"))
+    await stage.turn()
+    await later(stage)
+    (tmp_path / "key").unlink()
+    today = keyfile.make(tmp_path / "key", "today")
+
+    if occasion == "a day":
+        stage.time.passed += READ_BACK
+        await stage.turn()
+    elif occasion == "a person":
+        async with stage.running():
+            await ask(stage)
+    else:
+        await stage.backups.final(stage.look(), left(stage, 41, 41))
+
+    _, newest = (await stage.archive.look()).snapshots
+    assert newest.seal is not None
+    assert newest.seal.key == today.id
+
+
 async def test_without_its_key_a_node_stores_nothing_and_another_takes_over(stage: Stage, tmp_path: Path) -> None:
     equip(stage, KeyFiles(tmp_path / "gone"))
     for _ in range(TIRED):

@@ -2822,4 +2822,11 @@ FOUND = (
         "if not s.original",
         "tests/sim/test_final_snapshots.py::test_nor_does_it_take_the_place_of_one_that_cannot_be_read",
     ),
+    mutant(
+        "found: a snapshot is read back without its key",
+        "eco/snapshots/archive.py",
+        "if snapshot.seal:\n            await self._opening(snapshot, snapshot.seal)\n        key =",
+        "key =",
+        "tests/agent/test_agent_backup.py::test_one_whose_key_was_written_over_stands_for_nothing",
+    ),
 )
