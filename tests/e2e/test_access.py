@@ -8,13 +8,18 @@ import sys
 from typing import TYPE_CHECKING, Any
 
 import pytest
+from cryptography import x509
+from cryptography.hazmat.primitives import hashes
+from cryptography.hazmat.primitives.asymmetric import ec
+from cryptography.hazmat.primitives.serialization import Encoding, load_pem_private_key
 
-from tests.e2e.gateway import TOKEN, NoAnswerError
+from eco.config import keyfile
+from tests.e2e.gateway import JUDGE, TOKEN, NoAnswerError, shown
 from tests.e2e.harness import Fleet
 from tests.e2e.patience import eventually
 from tests.e2e.plain import PlainEtcd
 from tests.e2e.processes import etcd_binary
-from tests.e2e.recovery import QUICK, SERVICE, STRENGTH, destroy, power_off, revive
+from tests.e2e.recovery import QUICK, SERVICE, STRENGTH, destroy, manifests, power_off, recovered, revive
 from tests.e2e.surfaces import drawn, surfaces
 from tests.e2e.test_adoption import plain_in_place_of
 from tests.e2e.test_operators_word import lost, orders, recover
@@ -22,6 +27,7 @@ from tests.leaks import Secret, leaks
 
 if TYPE_CHECKING:
     from collections.abc import Callable
+    from pathlib import Path
 
     from tests.e2e.harness import Node
 
@@ -130,6 +136,61 @@ def test_a_killed_majority_is_recovered_with_authentication_on(
     assert all(refused(node) for node in fleet.nodes.values())
     fleet.ledger.stop()
     assert told_secrets(fleet) == []
+
+
+def nameless(fleet: Fleet) -> None:
+    """Take the common name out of the tests' certificate: the JSON gateway then goes by their token."""
+    (stored,) = fleet.store.rglob("tls/*.json")
+    signer = load_pem_private_key(json.loads(stored.read_bytes())["key"].encode(), None)
+    assert isinstance(signer, ec.EllipticCurvePrivateKey)
+    file = fleet.directory / "papers" / f"{JUDGE}.crt"
+    old = x509.load_pem_x509_certificate(file.read_bytes())
+    subject = x509.Name([x509.NameAttribute(x509.NameOID.ORGANIZATION_NAME, "tests")])
+    life = old.not_valid_before_utc, old.not_valid_after_utc
+    new = x509.CertificateBuilder(old.issuer, subject, old.public_key(), old.serial_number, *life, [*old.extensions])
+    file.write_bytes(new.sign(signer, hashes.SHA256()).public_bytes(Encoding.PEM))
+    shown.cache_clear()
+
+
+@pytest.mark.long
+def test_a_users_writes_and_token_outlive_two_recoveries_with_everything_locked(
+    new_fleet: Callable[..., Fleet], monkeypatch: pytest.MonkeyPatch, tmp_path: Path
+) -> None:
+    keyfile.make(key := tmp_path / "snapshot.key", "today")
+    writer = {"name": "writer", "permissions": [{"mode": "readwrite", "key": "ledger/", "prefix": True}]}
+    acl = {**ACL, "roles": [writer], "users": [{"name": "ann", "password": PASSWORDS["ann"], "roles": ["writer"]}]}
+    etcd = {**QUICK["etcd"], **SIGNED, **CHEAP, "init-acl": acl}
+    fleet = new_fleet(kind=Secure, extra={"etcd": etcd, "snapshot": {"encryption": {"key-file": str(key)}}})
+    nameless(fleet)
+    nodes = list(fleet.nodes.values())
+    fleet.start()
+    monkeypatch.setenv(TOKEN, eventually(lambda: token(nodes[0]), 60, "authentication is on", explain=fleet.picture))
+    fleet.healthy(30)
+    fleet.recorder.start()
+    with monkeypatch.context() as as_ann:
+        as_ann.setenv(TOKEN, eventually(lambda: token(nodes[0], "ann"), 10, "ann logs in"))
+        fleet.ledger.start()
+    fleet.ledger.flowing()
+
+    for node in nodes:
+        node.terminate()
+    assert [node.ended(60) for node in nodes] == [0, 0, 0]
+    since = destroy(nodes)
+    revive(nodes)
+    assert recovered(fleet, since, 2)["origin"] == "a snapshot"
+    fleet.ledger.flowing()
+    followers = fleet.followers()
+    since = destroy(followers)
+    revive(followers)
+    assert recovered(fleet, since, 3)["origin"] == "a survivor's disk"
+
+    assert fleet.settle() == ()
+    assert all(manifest["seal"] for manifest in manifests(fleet).values())
+    with monkeypatch.context() as as_nobody:
+        as_nobody.delenv(TOKEN)
+        for node in nodes:
+            with pytest.raises(NoAnswerError, match=r"permission denied|user name"):
+                node.etcd.put("ledger/of nobody", "")
 
 
 @pytest.mark.long
