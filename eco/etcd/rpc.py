@@ -74,6 +74,11 @@ _WAY_IN = (
     "authentication is on, and eco has no login that etcd takes: "
     "write root's password as etcd.init-acl.root-password, and restart eco"
 )
+_LAST_WAY_IN = (
+    "authentication is on, and etcd takes no login of eco's, not even root-password as it was when eco started: write "
+    "the one that this data knows (a snapshot has that of its time) and restart eco, or set it with the certificate of "
+    "`eco tls issue --user root`, by `etcdctl user passwd root` (docs/security.md, Who the agents are)"
+)
 LOGIN_PAUSE, LOGIN_PACE = 0.2, 5.0
 """Seconds after a log-in before there is another one, and the most that they grow to where one follows the other: each
 costs etcd some 70 ms of a core."""
@@ -139,7 +144,8 @@ class Wire:
                 if await self._enter(connection, url, shown, denied, end):
                     continue
                 if self._shut_out:
-                    raise Denied(f"{denied}; {_WAY_IN}") from denied
+                    has_root = any(login.user == "root" for login in self._logins())
+                    raise Denied(f"{denied}; {_LAST_WAY_IN if has_root else _WAY_IN}") from denied
                 raise
         return await self._sent(connection, method, message, url, max(end - time.monotonic(), 0.0))
 

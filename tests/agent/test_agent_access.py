@@ -15,7 +15,7 @@ from eco.acl.plan import ROOT
 from eco.acl.wanted import drawn
 from eco.agent.access import AGAIN, Access
 from eco.agent.secrets import LOGIN, Secrets
-from eco.config.access import AGENT, AclConfig
+from eco.config.access import AGENT, AclConfig, UserConfig
 from eco.core import model as m
 from eco.core.sight import Known
 from eco.errors import ConfigError, Problem, Refused, Unavailable
@@ -140,6 +140,17 @@ async def test_an_agent_that_is_shut_out_says_how_it_is_let_in_again(lost: str, 
     for _ in ("after a log-in", "in the pause before the next"):
         with pytest.raises(Denied, match=r"write root's password as etcd\.init-acl\.root-password, and restart eco"):
             await chief.api.members(chief.server.urls, linearizable=False)
+
+
+async def test_an_agent_whose_root_password_is_turned_away_is_not_told_to_write_it(chief: Chief) -> None:
+    """As in a snapshot of before the cluster's secret was replaced, and root was given a password for that."""
+    chief.acl = AclConfig(users=(UserConfig("ann"),))
+    await chief.turn()
+    later = EtcdClient(logins=lambda: (Login(AGENT, drawn("another secret", AGENT)), Login(ROOT, "chosen since")))
+
+    with pytest.raises(Denied, match=r"not even root-password.*eco tls issue --user root.*etcdctl user passwd root"):
+        await later.members(chief.server.urls, linearizable=False)
+    await later.close()
 
 
 async def test_an_agent_that_is_let_in_again_asks_for_no_password(chief: Chief) -> None:

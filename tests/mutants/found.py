@@ -2829,4 +2829,11 @@ FOUND = (
         "key =",
         "tests/agent/test_agent_backup.py::test_one_whose_key_was_written_over_stands_for_nothing",
     ),
+    mutant(
+        "found: an agent asks for the root-password that it has",
+        "eco/etcd/rpc.py",
+        "_LAST_WAY_IN if has_root else _WAY_IN",
+        "_WAY_IN",
+        "tests/agent/test_agent_access.py::test_an_agent_whose_root_password_is_turned_away_is_not_told_to_write_it",
+    ),
 )
