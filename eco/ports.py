@@ -268,7 +268,8 @@ class Archive(Protocol):
 
     async def holds(self, snapshot: Snapshot) -> bool:
         """Whether what lies under the name of a snapshot of ours is its very manifest and data; all of it is read for
-        that. Raises `Corrupt` where the manifest means nothing, and as `fetch` does where its key is not to be had."""
+        that. Raises `Corrupt` where the manifest means nothing; and, unless this archive encrypts nothing, where its
+        key or a new one is not to be had."""
 
     async def delete(self, snapshot: Snapshot) -> None:
         """Delete a snapshot of ours; one that is not there is fine. Only retention uses it."""

@@ -678,6 +678,25 @@ async def test_one_whose_key_was_written_over_stands_for_nothing(stage: Stage, t
     assert newest.seal.key == today.id
 
 
+@pytest.mark.parametrize("occasion", ["a day", "the stop"])
+async def test_who_does_not_encrypt_stores_no_open_copy_of_one_that_is_encrypted(
+    stage: Stage, tmp_path: Path, occasion: str
+) -> None:
+    keyfile.make(tmp_path / "key", "today")
+    equip(stage, KeyFiles(tmp_path / "key"))
+    await stage.turn()
+
+    equip(stage, KeyFiles())
+    if occasion == "a day":
+        stage.time.passed += READ_BACK
+        await stage.turn()
+    else:
+        await stage.backups.final(stage.look(), left(stage, 41, 41))
+
+    assert await stage.taken() == [41]
+    assert ["could not restore from the newest" in alarm for alarm in stage.backups.alarms()] == [True]
+
+
 async def test_without_its_key_a_node_stores_nothing_and_another_takes_over(stage: Stage, tmp_path: Path) -> None:
     equip(stage, KeyFiles(tmp_path / "gone"))
     for _ in range(TIRED):

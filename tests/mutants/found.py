@@ -2823,17 +2823,24 @@ FOUND = (
         "tests/sim/test_final_snapshots.py::test_nor_does_it_take_the_place_of_one_that_cannot_be_read",
     ),
     mutant(
-        "found: a snapshot is read back without its key",
-        "eco/snapshots/archive.py",
-        "if snapshot.seal:\n            await self._opening(snapshot, snapshot.seal)\n        key =",
-        "key =",
-        "tests/agent/test_agent_backup.py::test_one_whose_key_was_written_over_stands_for_nothing",
-    ),
-    mutant(
         "found: an agent asks for the root-password that it has",
         "eco/etcd/rpc.py",
         "_LAST_WAY_IN if has_root else _WAY_IN",
         "_WAY_IN",
         "tests/agent/test_agent_access.py::test_an_agent_whose_root_password_is_turned_away_is_not_told_to_write_it",
+    ),
+    mutant(
+        "found: a snapshot is read back without its key",
+        "eco/snapshots/archive.py",
+        "if snapshot.seal and await self._keys.draw():",
+        "if False:",
+        "tests/agent/test_agent_backup.py::test_one_whose_key_was_written_over_stands_for_nothing",
+    ),
+    mutant(
+        "found: an encrypted snapshot is replaced by an open one",
+        "eco/snapshots/archive.py",
+        "if snapshot.seal and await self._keys.draw():",
+        "if snapshot.seal:",
+        "tests/agent/test_agent_backup.py::test_who_does_not_encrypt_stores_no_open_copy_of_one_that_is_encrypted",
     ),
 )
