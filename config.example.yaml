@@ -288,8 +288,8 @@ eco:
     # Which snapshots are deleted, after a new one was taken: those that are older than ttl, that no
     # keep key keeps, and that nobody restores from. Backups of the original operator, and whatever
     # else lies in the store, are never touched.
-    # The age up to which every snapshot is kept. 0: the keep- keys below alone decide, and without
-    # them nothing is ever deleted. At least interval.
+    # The age up to which every snapshot is kept, and the one before them. 0: the keep- keys below
+    # alone decide, and without them nothing is ever deleted. At least interval.
     #ttl: 24h
     # How many of the newest are never deleted, however old they are. Those after resizes count among
     # them: what reaches back for days is keep-daily.

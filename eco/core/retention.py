@@ -1,9 +1,9 @@
 """Retention: which snapshots have served their time.
 
 A snapshot stays while any of these says so: it is one of the newest `keep`, whatever its age; it is
-younger than `ttl`; it stands for one of the last hours, days or weeks that are to be represented; it is
-of a lineage (a generation) that somebody restores from; nobody can tell when it was taken. The
-original operator's snapshots are not ours to delete.
+younger than `ttl`, or was the newest that long ago, as a quiet cluster takes none; it stands for one of the last hours,
+days or weeks that are to be represented; it is of a lineage (a generation) that somebody restores from; nobody can tell
+when it was taken. The original operator's snapshots are not ours to delete.
 
 Times are wall clock, of the machines that took the snapshots and of the one that decides, so a clock that
 is wrong can cost old snapshots before their time. It never costs the newest ones, and never more than `MOST`
@@ -58,7 +58,8 @@ def expired(
     ours = [snapshot for snapshot in snapshots if not snapshot.original]
     kept = {snapshot.key for snapshot in ours[-max(policy.keep, 1) :]}
     kept |= _of_lineages(ours, reading) | _representing(ours, policy)
-    return tuple(s for s in ours if s.key not in kept and _old(s, policy.ttl, now))[:MOST]
+    old = [snapshot for snapshot in ours if _old(snapshot, policy.ttl, now)]
+    return tuple(snapshot for snapshot in old[:-1] if snapshot.key not in kept)[:MOST]
 
 
 def _old(snapshot: Snapshot, ttl: float, now: float) -> bool:

@@ -50,7 +50,7 @@ if TYPE_CHECKING:
 
 HOUR = 3600.0
 SOON = 8.0
-HOURLY, A_DAY = Schedule(HOUR), Retention()
+HOURLY, A_DAY, THE_NEWEST = Schedule(HOUR), Retention(), Retention(ttl=0, keep=1, daily=1)
 BEGAN = datetime(2026, 11, 21, 12, tzinfo=UTC).timestamp()
 
 
@@ -779,11 +779,27 @@ async def test_old_ones_are_deleted_after_a_success_only(site: Site) -> None:
     stage.time.passed += HOUR
     await stage.turn()
 
-    assert await stage.taken() == [44]
+    assert await stage.taken() == [43, 44]
+
+
+async def test_what_held_everything_this_morning_is_there_at_noon_however_long_it_had_stood(stage: Stage) -> None:
+    """Somebody deletes the wrong keys after a quiet week."""
+    await stage.turn()
+    for _ in range(7):
+        stage.time.passed += 23 * HOUR
+        await later(stage)
+
+    for _ in range(4):
+        await later(stage, index=1)
+    assert await stage.taken() == [41, 42, 43, 44, 45]
+
+    stage.time.passed += 21 * HOUR
+    await later(stage, index=1)
+    assert await stage.taken() == [43, 44, 45, 46]
 
 
 async def test_what_the_newest_generation_was_restored_from_is_kept(site: Site) -> None:
-    stage = Stage(site, keep=Retention(ttl=HOUR, keep=1))
+    stage = Stage(site, keep=THE_NEWEST)
     raw = database(30)
     source = await stage.archive.save(
         streamed(raw),
@@ -808,7 +824,7 @@ async def test_what_the_newest_generation_was_restored_from_is_kept(site: Site) 
 
 async def test_those_of_a_later_generation_neither_crowd_out_the_own_nor_are_deleted(site: Site) -> None:
     """They may be a drill's, or those of the cluster that has followed this one."""
-    stage = Stage(site, keep=Retention(ttl=0, keep=1, daily=1))
+    stage = Stage(site, keep=THE_NEWEST)
     for index in (7, 8):
         await stage.archive.save(
             streamed(database(index)),
@@ -827,7 +843,7 @@ async def test_those_of_a_later_generation_neither_crowd_out_the_own_nor_are_del
 
 
 async def test_a_snapshot_that_a_person_restores_just_now_is_not_deleted(site: Site) -> None:
-    stage = Stage(site, keep=Retention(ttl=HOUR, keep=1))
+    stage = Stage(site, keep=THE_NEWEST)
     await stage.turn()
     (first,) = (await stage.archive.look()).snapshots
     stage.time.passed += 9 * HOUR
@@ -844,7 +860,7 @@ async def test_a_snapshot_that_a_person_restores_just_now_is_not_deleted(site: S
 
 async def test_nothing_is_deleted_while_the_registry_is_not_known(site: Site) -> None:
     """It may name what is restored from."""
-    stage = Stage(site, keep=Retention(ttl=HOUR, keep=1))
+    stage = Stage(site, keep=THE_NEWEST)
     await stage.turn()
     stage.time.passed += 9 * HOUR
     stage.etcd.index = 50
@@ -856,7 +872,7 @@ async def test_nothing_is_deleted_while_the_registry_is_not_known(site: Site) ->
 
 
 async def test_what_was_ordered_while_a_snapshot_was_under_way_is_kept(site: Site) -> None:
-    stage = Stage(site, keep=Retention(ttl=HOUR, keep=1))
+    stage = Stage(site, keep=THE_NEWEST)
     await stage.turn()
     (old,) = (await stage.archive.look()).snapshots
     stage.time.passed += 9 * HOUR
@@ -878,7 +894,7 @@ async def test_that_tidying_fails_is_an_alarm_and_fails_no_snapshot(site: Site) 
         async def delete(self, key: str) -> None:
             raise Refused(f"{key} may not be deleted")
 
-    stage = Stage(site, keep=Retention(ttl=HOUR, keep=1))
+    stage = Stage(site, keep=THE_NEWEST)
     stage.archive = Archive(Sealed(), "k", now=lambda: datetime.fromtimestamp(BEGAN + stage.time.passed, UTC))
     stage.backups.world = replace(stage.backups.world, archive=stage.archive)
     await stage.turn()

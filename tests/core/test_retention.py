@@ -118,8 +118,8 @@ def test_keeping_more_deletes_no_more(history: list[Snapshot], policy: Retention
 # ---------------------------------------------------------------- stories
 
 
-def test_a_ttl_keeps_what_is_younger() -> None:
-    assert max(ages(half_hourly(3), Retention(ttl=DAY))) == 24.0
+def test_a_ttl_keeps_what_is_younger_and_the_one_before() -> None:
+    assert max(ages(half_hourly(3), Retention(ttl=DAY))) == 24.5
 
 
 def test_an_idle_cluster_keeps_its_last_snapshots_whatever_their_age() -> None:
@@ -151,7 +151,7 @@ def test_a_lineage_that_somebody_reads_stays_whole() -> None:
     new = [taken(NOW - n * HOUR, generation=2) for n in (3, 2, 1)]
 
     assert expired([*old, *new], Retention(ttl=DAY), NOW, {old[0].key}) == ()
-    assert expired([*old, *new], Retention(ttl=DAY), NOW) == tuple(old)
+    assert expired([*old, *new], Retention(ttl=DAY), NOW) == tuple(old[:-1])
 
 
 def test_a_young_generation_leaves_the_earlier_ones_last_snapshots_alone() -> None:

@@ -2843,4 +2843,11 @@ FOUND = (
         "if snapshot.seal:",
         "tests/agent/test_agent_backup.py::test_who_does_not_encrypt_stores_no_open_copy_of_one_that_is_encrypted",
     ),
+    mutant(
+        "found: retention: what stood for a quiet week goes at once",
+        "eco/core/retention.py",
+        "in old[:-1] if",
+        "in old if",
+        "tests/agent/test_agent_backup.py::test_what_held_everything_this_morning_is_there_at_noon_however_long_it_had_stood",
+    ),
 )
