@@ -657,7 +657,7 @@ async def test_one_that_is_not_encrypted_after_one_that_is_raises_an_alarm(stage
 @pytest.mark.parametrize("occasion", ["a day", "a person", "the stop"])
 async def test_one_whose_key_was_written_over_stands_for_nothing(stage: Stage, tmp_path: Path, occasion: str) -> None:
     """Nothing is written meanwhile, so that no other would come."""
-    keyfile.make(tmp_path / "key", "yesterday")
+    yesterday = keyfile.make(tmp_path / "key", "yesterday")
     equip(stage, KeyFiles(tmp_path / "key"))
     await stage.turn()
     await later(stage)
@@ -673,9 +673,7 @@ async def test_one_whose_key_was_written_over_stands_for_nothing(stage: Stage, t
     else:
         await stage.backups.final(stage.look(), left(stage, 41, 41))
 
-    _, newest = (await stage.archive.look()).snapshots
-    assert newest.seal is not None
-    assert newest.seal.key == today.id
+    assert [s.seal and s.seal.key for s in (await stage.archive.look()).snapshots] == [yesterday.id, today.id]
 
 
 @pytest.mark.parametrize("occasion", ["a day", "the stop"])
