@@ -192,8 +192,8 @@ class SnapshotConfig:
     """When snapshots are taken, instead of interval: minute, hour, day of the month, month, day of the week, in
     UTC."""
     ttl: float = key(Duration("h", 0.0), DAY)
-    """Seconds for which every snapshot is kept. 0: the keep- keys alone decide, and without them nothing is
-    deleted."""
+    """Seconds for which every snapshot is kept, and the one before. 0: the keep- keys alone decide, and without them
+    nothing is deleted."""
     keep: int = key(Number(1, 1000), 3)
     """How many of the newest snapshots are never deleted, however old they are."""
     keep_hourly: int = key(Number(0, 100_000), 0)
