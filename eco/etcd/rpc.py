@@ -75,9 +75,10 @@ _WAY_IN = (
     "write root's password as etcd.init-acl.root-password, and restart eco"
 )
 _LAST_WAY_IN = (
-    "authentication is on, and etcd takes no login of eco's, not even root-password as it was when eco started: write "
-    "the one that this data knows (a snapshot has that of its time) and restart eco, or set it with the certificate of "
-    "`eco tls issue --user root`, by `etcdctl user passwd root` (docs/security.md, Who the agents are)"
+    "authentication is on, and eco has no login that etcd takes, not even root-password as it was when eco started: "
+    "write the one that this data knows (a snapshot has that of its time) and restart eco, or set it with the "
+    "certificate of `eco tls issue --user root`, by `etcdctl user passwd root` "
+    "(docs/security.md, Who the agents are)"
 )
 LOGIN_PAUSE, LOGIN_PACE = 0.2, 5.0
 """Seconds after a log-in before there is another one, and the most that they grow to where one follows the other: each
