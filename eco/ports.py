@@ -269,7 +269,7 @@ class Archive(Protocol):
     async def holds(self, snapshot: Snapshot) -> bool:
         """Whether what lies under the name of a snapshot of ours is its very manifest and data; all of it is read for
         that. Raises `Corrupt` where the manifest means nothing; and, unless this archive encrypts nothing, where its
-        key or a new one is not to be had."""
+        key is not to be had."""
 
     async def delete(self, snapshot: Snapshot) -> None:
         """Delete a snapshot of ours; one that is not there is fine. Only retention uses it."""
@@ -284,6 +284,10 @@ class Archive(Protocol):
 class Keys(Protocol):
     """What wraps the keys of encrypted snapshots: each has one of its own, which its manifest holds wrapped. A file's
     key does it, or a service that never gives its key away."""
+
+    @property
+    def encrypts(self) -> bool:
+        """Whether new snapshots are encrypted."""
 
     async def draw(self) -> tuple[bytes, str, str] | None:
         """A new key of 32 bytes, the id of the key that wraps it, and what that makes of it, as text.

@@ -4,7 +4,8 @@ Every look of the loop is shown to `seen`; what is due follows from it and from 
 node keeps an eye on the store at the times at which a snapshot is due; its owner takes it, from its own etcd, after a
 linearizable read through that has shown that it is up to date: behind a partition there is no such read, and so no
 snapshot. One at a time, within a patience that grows with the database, and after every success old ones are deleted
-(`eco.core.retention`).
+(`eco.core.retention`). Once a day the owner reads the newest back: one that does not come as it was written is
+replaced, and while that does not help, there is an alarm and nothing is deleted.
 
 Nothing has to be remembered: the store says what was taken when. What a node remembers for its lifetime is when it
 found the newest snapshot to hold everything, and how often it failed. Who fails `TIRED` times in a row says so, and
@@ -87,7 +88,9 @@ LEAST, PACE = 600.0, 512 << 10
 """Seconds that any snapshot may take, and bytes a second below which one is given up: etcd keeps the pages of a
 snapshot that is being read from being used again, so that its file grows."""
 READ_BACK = 24 * 3600.0
-"""Seconds after which the owner reads a snapshot back that still holds everything."""
+"""Seconds after which the owner reads the newest snapshot back."""
+RELISTED = 3600.0
+"""Seconds after which the store is listed although none is due: the newest may be gone."""
 LAST_DOUBT = 10.0
 """Seconds that a stop spends on reading one back."""
 LOOK = 60.0
@@ -134,7 +137,9 @@ class Backups:
         self._listed: ArchiveView | None = None
         self._locked = ""
         """Why the newest of them could not be decrypted here."""
-        self._listed_at, self._whole_at = 0.0, -inf
+        self._listed_at = 0.0
+        self._rotten, self._read_at = "", -inf
+        """Why the last one that was read back did not come as it was written; and when one did, or was just taken."""
         self._outlived: set[Id] = set()
         """Who had gone before my last snapshot: another would not tell of their removal, if that one does not."""
         self._stocked, self._emptied = False, False
@@ -234,21 +239,21 @@ class Backups:
         mine = self._owns(view)
         await self._mind_authentication(view, mine=mine)
         if not asked and self._listed is not None and not self._emptied:
-            if isinstance(self._decided(view, _status(view)), Wait):
+            unseen = self.world.now() - self._listed_at
+            if unseen < RELISTED and isinstance(self._decided(view, _status(view)), Wait):
                 return SnapshotOutcome("the next one is not due yet")
-            if not mine and self.world.now() - self._listed_at < self._watched:
+            if not mine and unseen < self._watched:
                 return SnapshotOutcome("another node takes it")
         await self._list()
         asked_at, status = self._now(), await self._up_to_date(view)
         newest, decided = self._newest(view), self._decided(view, status)
         self.passed = newest if newest and has_passed(newest, status) else None
         enough = asked and newest is not None and covers(newest, status) and not self._is_suspect(newest)
-        if newest is not None and (isinstance(decided, Unchanged) or enough):
-            due = asked or (mine and self.world.now() - self._whole_at >= READ_BACK)
-            if not due or not await self._has_rotted(newest, self.least):
-                self._whole_at = self.world.now() if due else self._whole_at
+        if newest is not None and (enough or not (asked or isinstance(decided, Take))):
+            if not await self._stands(newest, doubt=asked or (mine and self._is_time_to_read)):
+                decided = Take(self._rotten)
+            elif enough or isinstance(decided, Unchanged):
                 return self._unchanged(newest, asked_at)
-            decided = Take(f"the newest, {newest.key}, cannot be read back as it was written")
         if asked or (mine and isinstance(decided, Take)):
             because = decided.because if isinstance(decided, Take) else "somebody asked for it"
             return await self._save(view, status, because)
@@ -302,16 +307,31 @@ class Backups:
         """Whether it may be of wrong data, which nobody had noticed by then."""
         return self._doubted_at is not None and (instant(snapshot.taken_at) or 0.0) < self._doubted_at
 
-    async def _has_rotted(self, snapshot: Snapshot, patience: float) -> bool:
-        """Whether the store does not give it back as it was written: in a quiet cluster no newer one would ever come.
-        A store that is merely slow would take no other in time."""
+    @property
+    def _is_time_to_read(self) -> bool:
+        return self._owner_since is not None and self.world.now() - self._read_at >= READ_BACK
+
+    async def _stands(self, newest: Snapshot, *, doubt: bool) -> bool:
+        """Whether no other need take its place. Without `doubt` none does: it is only read to see an alarm end."""
+        if doubt or self._rotten:
+            await self._read_back(newest, self.least)
+        return not (doubt and self._rotten)
+
+    async def _read_back(self, snapshot: Snapshot, patience: float) -> None:
+        """Learn whether the store gives it back as it was written. One that is merely slow does: it would take no
+        other in time."""
         try:
             async with asyncio.timeout(patience):
-                return not await self.world.archive.holds(snapshot)
+                why = "" if await self.world.archive.holds(snapshot) else "it is not as it was written"
         except TimeoutError:
-            return False
-        except (Unavailable, Refused, Corrupt):
-            return True
+            why = ""
+        except (Unavailable, Refused, Corrupt) as fault:
+            why = str(fault)
+        self._rotten = why and f"the snapshot {snapshot.key} cannot be read back: {why}"
+        if why:
+            log.warning("%s", self._rotten, extra={"event": "snapshot.rotten"})
+        else:
+            self._read_at = self.world.now()
 
     def _unchanged(self, newest: Snapshot, at: float) -> SnapshotOutcome:
         if self._checked is None or self._checked[0] != newest.key:
@@ -343,10 +363,9 @@ class Backups:
         said = _told(snapshot, seconds())
         log.info("A snapshot is taken: %s.", said, extra={"event": "snapshot.done", "key": snapshot.key})
         self._taken, self._duration, self._doubted_at = self._taken + 1, seconds(), None
-        self._whole_at = self.world.now()
         self._outlived = {voter.member_id for voter in view.former} - {member.id for member in view.learners}
         self._recovered()
-        await self._tidy()
+        await self._tidy(snapshot)
         return SnapshotOutcome(said, snapshot=snapshot, seconds=round(seconds(), 3))
 
     @asynccontextmanager
@@ -389,10 +408,14 @@ class Backups:
             self._told_at = self.world.now()
             self.wake()
 
-    async def _tidy(self) -> None:
-        """Delete what has served its time. That this fails is told, and fails no snapshot."""
+    async def _tidy(self, taken: Snapshot) -> None:
+        """Delete what has served its time, now that another is `taken`. That this fails is told, and fails no
+        snapshot."""
         try:
             await self._list()
+            if self._rotten or self._is_time_to_read:
+                self._read_at = self.world.now()
+                await self._read_back(taken, self.least)
             for snapshot in self._expired():
                 await self.world.archive.delete(snapshot)
                 log.info("A snapshot has served its time: %s.", snapshot.key, extra={"event": "snapshot.deleted"})
@@ -409,9 +432,10 @@ class Backups:
 
     def _expired(self) -> tuple[Snapshot, ...]:
         """By the last look; none while the registry is not known, which may name what is restored from. Those of a
-        later generation than mine are not mine to judge, and would pass for my newest."""
+        later generation than mine are not mine to judge, and would pass for my newest. None either while
+        the newest cannot be read back: an older one may be the last that can."""
         view = self._last
-        if self._listed is None or view is None or view.registry is None:
+        if self._listed is None or view is None or view.registry is None or self._rotten:
             return ()
         mine = [snapshot for snapshot in self._listed.snapshots if snapshot.generation <= view.generation]
         reading = restored_from(view) | self._listed.reading
@@ -451,9 +475,10 @@ class Backups:
             left = await _at_rest(whole, view)
             said = await self._left(view, left, applied)
         newest = self._newest(view)
-        if newest is not None and self._taken == taken and await self._has_rotted(newest, LAST_DOUBT):
-            return await self._left(view, left, applied, anyway=True)
-        return said
+        if newest is None or self._taken > taken:
+            return said
+        await self._read_back(newest, LAST_DOUBT)
+        return await self._left(view, left, applied, anyway=True) if self._rotten else said
 
     async def _whole_log(self) -> Path | None:
         try:
@@ -507,8 +532,9 @@ class Backups:
 
     @property
     def fails(self) -> bool:
-        """Another had better take them. A leader takes none but the final one: only the others' tell it that it lacks
-        the key. Before a stop that does not count, or who alone has a wrong key would stay the owner."""
+        """Another had better take them."""
+        # A leader takes only the final one, so no failure has told it that it lacks the key. That counts at a stop
+        # alone: earlier, the one node with a wrong key would lock all the others out, and stay the owner.
         if self._locked and self._last is not None and _ends(self._last.o):
             return True
         barred = self._abroad or (self._last is not None and (self._last.unshared or self._last.disk is None))
@@ -546,7 +572,7 @@ class Backups:
             failures=self._failures,
             fails=self.fails,
             failed=self._failed,
-            trouble=(self._trouble if self._failed_lately else "") or self._untidy,
+            trouble=(self._trouble if self._failed_lately else "") or self._rotten or self._untidy,
         )
 
     def saved(self) -> float | None:
@@ -561,6 +587,8 @@ class Backups:
         if view is None or not self.schedule.on:
             return ()
         told = [*([self._untidy] if self._untidy else []), *_unread(self._listed, self._locked)]
+        if self._rotten:
+            told.append(f"{self._rotten}; no old one is deleted until one can")
         if self.fails or (self._denied and self._failed_lately):
             told.append(f"snapshots fail on this node: {self._trouble}")
         if missed := self._missed():

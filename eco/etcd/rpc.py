@@ -70,12 +70,10 @@ _SHUT_OUT = {
 next change of any user."""
 _NO_RIGHT = "permission denied"
 """Said to a user that etcd knows."""
-_WAY_IN = (
-    "authentication is on, and eco has no login that etcd takes: "
-    "write root's password as etcd.init-acl.root-password, and restart eco"
-)
+_NO_LOGIN = "authentication is on, and eco has no login that etcd takes"
+_WAY_IN = f"{_NO_LOGIN}: write root's password as etcd.init-acl.root-password, and restart eco"
 _LAST_WAY_IN = (
-    "authentication is on, and eco has no login that etcd takes, not even root-password as it was when eco started: "
+    f"{_NO_LOGIN}, not even root-password as it was when eco started: "
     "write the one that this data knows (a snapshot has that of its time) and restart eco, or set it with the "
     "certificate of `eco tls issue --user root`, by `etcdctl user passwd root` "
     "(docs/security.md, Who the agents are)"

@@ -241,7 +241,7 @@ class Archive:
 
     async def holds(self, snapshot: Snapshot) -> bool:
         """As `eco.ports.Archive.holds`. Manifest and key are read anew: who restores will not remember them."""
-        if snapshot.seal and await self._keys.draw():  # else the data would lie open in the one that takes its place
+        if snapshot.seal and self._keys.encrypts:  # else the data would lie open in the one that takes its place
             await self._opening(snapshot, snapshot.seal)
         key = naming.manifest_key(snapshot.key)
         raw = await self._store.read(self._at(key))

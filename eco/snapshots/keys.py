@@ -35,6 +35,11 @@ class KeyFiles(Struct, frozen=True):
         """Those that the configuration names."""
         return cls(encryption.key_file, encryption.old_key_files, encryption.kms_key)
 
+    @property
+    def encrypts(self) -> bool:
+        """As `Keys.encrypts`."""
+        return bool(self.service or self.current)
+
     async def draw(self) -> tuple[bytes, str, str] | None:
         """As `Keys.draw`."""
         if self.service:

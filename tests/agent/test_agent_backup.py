@@ -373,6 +373,91 @@ async def test_a_snapshot_that_rots_in_a_quiet_cluster_is_replaced_within_a_day(
     assert await stage.taken() == [41, 41]
 
 
+class Grudging(MemoryStore):
+    """Takes everything, and gives back all but the data of snapshots."""
+
+    async def download(self, key: str) -> AsyncGenerator[bytes]:
+        if key in self.objects:
+            raise Refused(f"{key} is in an archive class")
+        async for part in super().download(key):
+            yield part
+
+
+async def test_a_store_that_gives_no_data_back_is_an_alarm_with_the_first_snapshot(stage: Stage) -> None:
+    stage.store.__class__ = Grudging
+
+    await stage.turn()
+
+    (alarm,) = stage.backups.alarms()
+    assert "cannot be read back" in alarm
+    assert "is in an archive class" in alarm
+    assert "is in an archive class" in stage.backups.shown().trouble
+
+
+async def test_a_busy_cluster_reads_one_back_a_day(stage: Stage) -> None:
+    read: list[float] = []
+    read_slowly(stage, lambda: read.append(stage.time.passed // READ_BACK))
+
+    await stage.turn()
+    for _ in range(60):
+        await later(stage, index=1)
+
+    assert read == [0, 1, 2]
+
+
+async def test_none_is_deleted_for_one_that_cannot_be_read_back(site: Site) -> None:
+    stage = Stage(site, keep=Retention(ttl=HOUR, keep=1))
+    await stage.turn()
+    stage.store.__class__ = Grudging
+    stage.time.passed += READ_BACK
+
+    for _ in range(4):
+        await later(stage, index=1)
+    assert await stage.taken() == [41, 42, 43, 44, 45]
+
+    stage.store.__class__ = MemoryStore
+    await later(stage, index=1)
+    assert await stage.taken() == [45, 46]
+    assert stage.backups.alarms() == ()
+
+
+async def test_a_quiet_cluster_replaces_what_cannot_be_read_once_a_day_and_sees_when_it_can(stage: Stage) -> None:
+    stage.store.__class__ = Grudging
+    await stage.turn()
+
+    for _ in range(30):
+        await later(stage)
+    assert await stage.taken() == [41, 41]
+    assert len(stage.backups.alarms()) == 1
+
+    stage.store.__class__ = MemoryStore
+    await later(stage)
+    assert await stage.taken() == [41, 41]
+    assert stage.backups.alarms() == ()
+
+
+async def test_a_weekly_one_that_is_gone_is_replaced_within_the_hour(site: Site) -> None:
+    stage = Stage(site, schedule=Schedule(7 * 24 * HOUR))
+    await stage.turn()
+    del stage.store.objects[f"k/{(await stage.archive.look()).snapshots[-1].key}"]
+
+    await later(stage, index=1)
+
+    assert await stage.taken() == [42]
+
+
+async def test_a_weekly_one_that_rots_is_replaced_within_a_day(site: Site) -> None:
+    stage = Stage(site, schedule=Schedule(7 * 24 * HOUR))
+    await stage.turn()
+    await rot(stage)
+
+    for _ in range(24):
+        await later(stage, index=1)
+
+    assert await stage.taken() == [41, 65]
+    assert stage.backups.alarms() == ()
+
+
 async def test_who_asks_for_one_is_not_referred_to_one_that_is_rotten(stage: Stage) -> None:
     await stage.turn()
     await rot(stage)

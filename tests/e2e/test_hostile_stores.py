@@ -14,7 +14,17 @@ import yaml
 
 from tests.e2e.harness import merged
 from tests.e2e.patience import eventually, throughout
-from tests.e2e.recovery import QUICK, check_loss, check_no_loss, destroy, newest, recovered, revive, snapshots
+from tests.e2e.recovery import (
+    QUICK,
+    check_loss,
+    check_no_loss,
+    destroy,
+    newest,
+    power_off,
+    recovered,
+    revive,
+    snapshots,
+)
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -136,6 +146,25 @@ def test_a_store_that_denies_writing_is_an_alarm_and_nothing_else_row30(stored: 
     assert fleet.ledger.failures(since) == []
     turns(fleet)
     eventually(lambda: not alarms(fleet), 60, "the alarms end", explain=fleet.picture)
+
+
+def test_a_store_that_gives_no_snapshot_back_is_an_alarm_and_keeps_the_old_ones_row30(
+    stored: Callable[..., Fleet],
+) -> None:
+    fleet = stored(interval="2s", ttl="2s", keep=1)
+    fleet.ledger.flowing()
+    turns(fleet, denied=["download"])
+    power_off(fleet.nodes.values())  # else a day would pass before the next is read
+    fleet.start()
+
+    eventually(lambda: any("cannot be read back" in alarm for alarm in alarms(fleet)), 60, "it is told")
+    there = set(snapshots(fleet))
+    eventually(lambda: len(set(snapshots(fleet)) - there) >= 4, 60, "more are taken", explain=fleet.picture)
+    assert there <= set(snapshots(fleet))
+
+    turns(fleet)
+    eventually(lambda: not alarms(fleet), 60, "the alarms end", explain=fleet.picture)
+    eventually(lambda: there.isdisjoint(snapshots(fleet)), 60, "the old ones go", explain=fleet.picture)
 
 
 def test_a_recovery_says_that_the_store_takes_no_write_and_goes_on_when_it_does_row30(

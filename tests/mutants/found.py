@@ -1138,8 +1138,8 @@ FOUND = (
     mutant(
         "found: a rotten snapshot stands for a quiet cluster",
         "eco/agent/backup.py",
-        "return not await self.world.archive.holds(snapshot)",
-        "return False",
+        "if await self.world.archive.holds(snapshot) else",
+        "if True else",
         "tests/agent/test_agent_backup.py::test_a_final_one_is_not_left_out_for_one_that_is_rotten",
     ),
     mutant(
@@ -2832,14 +2832,14 @@ FOUND = (
     mutant(
         "found: a snapshot is read back without its key",
         "eco/snapshots/archive.py",
-        "if snapshot.seal and await self._keys.draw():",
+        "if snapshot.seal and self._keys.encrypts:",
         "if False:",
         "tests/agent/test_agent_backup.py::test_one_whose_key_was_written_over_stands_for_nothing",
     ),
     mutant(
         "found: an encrypted snapshot is replaced by an open one",
         "eco/snapshots/archive.py",
-        "if snapshot.seal and await self._keys.draw():",
+        "if snapshot.seal and self._keys.encrypts:",
         "if snapshot.seal:",
         "tests/agent/test_agent_backup.py::test_who_does_not_encrypt_stores_no_open_copy_of_one_that_is_encrypted",
     ),
@@ -2849,5 +2849,33 @@ FOUND = (
         "in old[:-1] if",
         "in old if",
         "tests/agent/test_agent_backup.py::test_what_held_everything_this_morning_is_there_at_noon_however_long_it_had_stood",
+    ),
+    mutant(
+        "found: read back: not in a busy cluster",
+        "eco/agent/backup.py",
+        "if self._rotten or self._is_time_to_read:",
+        "if self._rotten:",
+        "tests/agent/test_agent_backup.py::test_a_busy_cluster_reads_one_back_a_day",
+    ),
+    mutant(
+        "found: read back: good ones go for rotten ones",
+        "eco/agent/backup.py",
+        "view.registry is None or self._rotten:",
+        "view.registry is None:",
+        "tests/agent/test_agent_backup.py::test_none_is_deleted_for_one_that_cannot_be_read_back",
+    ),
+    mutant(
+        "found: read back: the alarm outlasts its cause",
+        "eco/agent/backup.py",
+        "if doubt or self._rotten:",
+        "if doubt:",
+        "tests/agent/test_agent_backup.py::test_a_quiet_cluster_replaces_what_cannot_be_read_once_a_day_and_sees_when_it_can",
+    ),
+    mutant(
+        "found: read back: a weekly one is not missed",
+        "eco/agent/backup.py",
+        "if unseen < RELISTED and ",
+        "if ",
+        "tests/agent/test_agent_backup.py::test_a_weekly_one_that_is_gone_is_replaced_within_the_hour",
     ),
 )
