@@ -81,6 +81,8 @@ _POINTER = f"/{_SNAPSHOTS}newest.json"
 _CHARTERS = "charters/"
 """A cluster's folder without any is listed with the snapshots that others have deleted: a birth goes by that list."""
 _FAREWELL = b"eco has deleted this"
+_UNVERSIONED = "null"
+"""The version of what was written while the bucket made none. An object has one such at most, be it a marker."""
 _UNTOLD = ("AccessDenied", "NotImplemented", "MethodNotAllowed")
 """How servers say that they do not tell about versions."""
 _TAKEN, _CONFLICT = "PreconditionFailed", "ConditionalRequestConflict"
@@ -212,10 +214,18 @@ class S3Store:
 
     async def delete(self, key: str) -> None:
         """As `eco.ports.Store.delete`. In a bucket with versions a marker hides the object, as S3 does it, on top of a
-        version that tells our markers from those of others."""
+        version that tells our markers from those of others. Where versioning is suspended the marker would take
+        that one's place: so it is left on top, if there are older ones to hide."""
+        at = self._at(named(key))
         if self._keeps_versions:
-            await self.replace(key, _FAREWELL)
-        await self._ask("delete_object", Key=self._at(named(key)))
+            farewell = await self._ask("put_object", Key=at, Body=_FAREWELL)
+            if farewell.get("VersionId", _UNVERSIONED) == _UNVERSIONED and await self._has_versions(at):
+                return
+        await self._ask("delete_object", Key=at)
+
+    async def _has_versions(self, at: str) -> bool:
+        answer = await self._ask("list_object_versions", *_UNTOLD, Prefix=at)
+        return any(found["Key"] == at and found["VersionId"] != _UNVERSIONED for found in answer.get("Versions", ()))
 
     async def originals(self) -> tuple[tuple[str, int], ...]:
         """As `eco.ports.Store.originals`."""
@@ -238,7 +248,7 @@ class S3Store:
                 lambda: self._ask("list_multipart_uploads", Prefix=at["Key"]),
                 lambda: self._ask("put_object", **at),
                 lambda: self._ask("get_object", "NoSuchKey", **at),
-                lambda: self._ask("get_object", "NoSuchKey", "NoSuchVersion", **at, VersionId="null"),
+                lambda: self._ask("get_object", "NoSuchKey", "NoSuchVersion", **at, VersionId=_UNVERSIONED),
                 lambda: self._ask("abort_multipart_upload", "NoSuchUpload", **at, UploadId="none"),
                 lambda: self._ask("delete_object", **at),
             )
@@ -393,12 +403,13 @@ class S3Store:
             untold = () if further or self._first else _UNTOLD  # half a list is none, nor one that takes versions back
             answer = await self._ask("list_object_versions", *untold, Prefix=prefix, MaxKeys=self.page, **further)
             for found in answer.get("Versions", ()):
-                versions.setdefault(found["Key"], []).append(found)
+                others = versions.setdefault(found["Key"], [])
+                others.insert(0 if found["IsLatest"] else len(others), found)  # SeaweedFS tells an unversioned one last
             if not answer.get("IsTruncated"):
                 break
             further = {"KeyMarker": answer["NextKeyMarker"], "VersionIdMarker": answer["NextVersionIdMarker"]}
         ours = {key: found for key, found in versions.items() if found[0]["Size"] != len(_FAREWELL)}  # the newest first
-        self._keeps_versions |= any(found[0]["VersionId"] != "null" for found in versions.values())
+        self._keeps_versions |= any(found[0]["VersionId"] != _UNVERSIONED for found in versions.values())
         first = {key: found[-1] for key, found in ours.items() if not key.endswith(_POINTER)}
         self._first = {key: version for key, version in self._first.items() if not key.startswith(prefix)}
         self._first |= {key: found["VersionId"] for key, found in first.items() if not found["IsLatest"]}

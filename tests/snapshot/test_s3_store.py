@@ -318,6 +318,22 @@ class S3UnderFaults:
         assert await later.list("k/snapshots/") == keys[:1], "what we delete ourselves is deleted"
         await later.close()
 
+    async def test_what_we_delete_is_deleted_when_the_bucket_makes_no_more_versions(
+        self, versions: Place, store: Store, server: Server
+    ) -> None:
+        before, since, kept = "k/snapshots/10", "k/snapshots/1", "k/snapshots/2"
+        for key in (before, kept):
+            assert await store.create(key, b"ours")
+        suspended = {"Status": "Suspended"}
+        await server.ask("put_bucket_versioning", Bucket=versions.settings["bucket"], VersioningConfiguration=suspended)
+        assert await store.create(since, b"ours")
+
+        for key in (await store.list("k/snapshots/"))[:-1]:
+            await store.delete(key)
+
+        assert await store.list("k/snapshots/") == (kept,)
+        assert since not in (await whole_bucket(versions, server))[0], "nothing stays where there is nothing to hide"
+
     @pytest.mark.usefixtures("versions")
     async def test_what_names_the_newest_snapshot_is_read_as_it_was_written_last(self, store: Store) -> None:
         for named in (b"first", b"second"):
