@@ -154,7 +154,7 @@ class Archive:
 
     async def _learn(self, keys: frozenset[str]) -> None:
         """Read the manifests that are new, were refused or meant nothing (it may have been the transfer), and forget
-        those that are gone, or whose data is. Raises `Refused` where all of them are."""
+        those that are gone, or whose data is."""
         manifests = {key for key in keys if naming.is_manifest(key) and naming.beside(key) in keys}
         self._known = {key: snapshot for key, snapshot in self._known.items() if key in manifests}
         self._broken = {key: fault for key, fault in self._broken.items() if key in manifests}
@@ -165,9 +165,6 @@ class Archive:
         if manifests and (last := max(manifests)) not in self._known.keys() | self._broken.keys():
             # The newest never expires: the store was not mounted for a moment.
             self._broken[last] = Refused(f"the manifest {last} is listed, and was not there")
-        refused = [fault for fault in self._broken.values() if isinstance(fault, Refused)]
-        if refused and len(refused) == len(manifests):
-            raise Refused(str(refused[0]))
 
     async def _read(self, key: str, limit: asyncio.Semaphore) -> None:
         try:

@@ -634,6 +634,20 @@ async def test_a_manifest_that_cannot_be_read_stops_no_backup_and_is_told(site: 
     assert await stage.taken() == [41, 43]
 
 
+async def test_a_store_whose_only_manifest_cannot_be_read_is_given_another(site: Site) -> None:
+    """A rule of the bucket has moved it to an archive while the cluster was off."""
+    stage, store = Stage(site), Guarded()
+    keep_in(stage, store)
+    await stage.turn()
+    (store.guarded,) = (key for key in store.objects if key.endswith("-a.json"))
+    keep_in(stage, store)
+
+    await later(stage, index=1)
+
+    assert stage.backups.alarms() == ()
+    assert await stage.taken() == [42]
+
+
 async def test_who_may_write_manifests_and_not_read_them_takes_no_more_than_are_due(site: Site) -> None:
     stage, store = Stage(site), Guarded()
     keep_in(stage, store)

@@ -2885,4 +2885,11 @@ FOUND = (
         "== _UNVERSIONED and False:",
         "tests/snapshot/test_s3_servers.py::TestUnderFaults::test_what_we_delete_is_deleted_when_the_bucket_makes_no_more_versions",
     ),
+    mutant(
+        "found: where every manifest is refused, no snapshot is taken",
+        "eco/snapshots/archive.py",
+        "        await self._learn(keys)\n",
+        "        await self._learn(keys)\n        if self._broken and not self._known:\n            raise Refused\n",
+        "tests/agent/test_agent_backup.py::test_a_store_whose_only_manifest_cannot_be_read_is_given_another",
+    ),
 )

@@ -255,11 +255,14 @@ async def test_a_list_is_not_taken_for_whole_while_the_name_of_the_newest_is_ref
     assert await vault.archive.look() == ArchiveView((older, hidden), lived=1)
 
 
-async def test_where_every_manifest_is_refused_the_store_is() -> None:
+async def test_where_every_manifest_is_refused_the_store_does_not_pass_for_empty() -> None:
     vault = Vault(store := Guarded())
     store.guarded = {f"prod/{naming.manifest_key(put(store, snapshot(revision)).key)}" for revision in (1, 2)}
-    with pytest.raises(Refused, match="denied"):
-        await vault.archive.look()
+
+    view = await vault.archive.look()
+
+    assert (view.snapshots, view.stray, view.lived) == ((), "", 1)
+    assert view.hidden.endswith("cannot be read: denied")
 
 
 async def test_a_snapshot_of_a_newer_eco_is_not_corrupt(vault: Vault) -> None:
