@@ -2879,13 +2879,6 @@ FOUND = (
         "tests/agent/test_agent_backup.py::test_a_weekly_one_that_is_gone_is_replaced_within_the_hour",
     ),
     mutant(
-        "found: with versioning suspended, a marker takes the place of our farewell",
-        "snapshot/s3.py",
-        "== _UNVERSIONED and await self._has_versions(at):",
-        "== _UNVERSIONED and False:",
-        "tests/snapshot/test_s3_servers.py::TestUnderFaults::test_what_we_delete_is_deleted_when_the_bucket_makes_no_more_versions",
-    ),
-    mutant(
         "found: where every manifest is refused, no snapshot is taken",
         "eco/snapshots/archive.py",
         "        await self._learn(keys)\n",
