@@ -131,7 +131,8 @@ def relief(view: View, compacted: int) -> Relief | None:
     # Who does not tell may never come back. If it does, and is full, it raises the alarm again.
     known = {name: (status, view.quota_of(name)) for name, status in said.items() if status is not None}
     if all(status.db_size < ROOM * quota for status, quota in known.values()):
-        return Disarm()
+        # etcd 3.5 lifts both bars with either alarm, and after a start refuses what it has acknowledged since.
+        return Await("NOSPACE is not taken back beside CORRUPT") if view.corrupt else Disarm()
     used, quota = max(((_used(status), quota) for status, quota in known.values()), key=lambda it: it[0] / it[1])
     if used >= TIGHT * quota and view.mine.mine.revision > compacted:
         return Compact(view.mine.mine.revision)

@@ -139,6 +139,21 @@ async def test_corrupt_is_told_and_never_taken_back(full: Full) -> None:
     assert any("CORRUPT" in told for told in alarms.told())
 
 
+async def test_nospace_is_not_taken_back_beside_corrupt(full: Full) -> None:
+    """etcd 3.5 would take writes again, and refuse the same entries when it applies them after a start."""
+    wire = await full.client._warmed()
+    (url, *_) = full.server.urls
+    for kind in ("NOSPACE", "CORRUPT"):
+        await wire.call(url, "maintenance.Alarm", "AlarmRequest", 5.0, action="ACTIVATE", memberID=1, alarm=kind)
+    alarms = full.alarms()
+    alarms.seen(await full.look())
+
+    await alarms.turn()
+
+    assert await full.client.alarms(full.server.urls) == (("1", "CORRUPT"), ("1", "NOSPACE"))
+    assert "beside CORRUPT" in alarms.told()[0]
+
+
 async def test_before_it_is_full_a_person_is_told_what_grows(full: Full) -> None:
     for number in range(200):
         await full.put(b"/old/%d" % number if number < 160 else b"/sessions/%d/data" % number, QUOTA // 400)

@@ -2885,4 +2885,11 @@ FOUND = (
         "        await self._learn(keys)\n        if self._broken and not self._known:\n            raise Refused\n",
         "tests/agent/test_agent_backup.py::test_a_store_whose_only_manifest_cannot_be_read_is_given_another",
     ),
+    mutant(
+        "found: NOSPACE is taken back beside CORRUPT",
+        "eco/core/upkeep.py",
+        "if view.corrupt else Disarm()",
+        "if False else Disarm()",
+        "tests/agent/test_agent_alarms.py::test_nospace_is_not_taken_back_beside_corrupt",
+    ),
 )
