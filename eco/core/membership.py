@@ -232,10 +232,8 @@ def alarms(view: View, memory: Memory, policy: Policy) -> list[str]:
         elif member in view.learners and memory.silence(member.id, view.o.now) >= policy.learner_patience:
             told.append(f"{name} cannot become a voter while its agent is silent, and nobody else can join")
     if view.downgrade and view.group is not None and len(view.voters) < view.group.desired:
-        way_out = (
-            "install that one on the nodes that are to join, or run etcdctl downgrade cancel, and restart eco there"
-        )
-        told.append(f"etcd was told to go back to {view.downgrade}, and lets no newer one join: {way_out}")
+        way_out = "run etcdctl downgrade cancel, and restart eco on the nodes that are to join"
+        told.append(f"etcd was told to go back to {view.downgrade}, and lets no version join meanwhile: {way_out}")
     return told
 
 
