@@ -233,7 +233,7 @@ def alarms(view: View, memory: Memory, policy: Policy) -> list[str]:
             told.append(f"{name} cannot become a voter while its agent is silent, and nobody else can join")
     if view.downgrade and view.group is not None and len(view.voters) < view.group.desired:
         way_out = "run etcdctl downgrade cancel, and restart eco on the nodes that are to join"
-        told.append(f"etcd was told to go back to {view.downgrade}, and lets no version join meanwhile: {way_out}")
+        told.append(f"etcd was told to go back to {view.downgrade}, and lets nobody join meanwhile: {way_out}")
     return told
 
 
