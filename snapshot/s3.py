@@ -177,7 +177,7 @@ class S3Store:
         data: bytes = answer.get("Body", b"")
         if len(data) > LIMIT:
             raise Corrupt(f"{key} has more than {LIMIT} bytes: it is none of our records")
-        return data
+        return None if data == _FAREWELL else data
 
     async def _is_missing(self, at: str) -> bool:
         """Whether a list says that there is no such object: what is not there may be denied to who may list a part of
@@ -189,11 +189,12 @@ class S3Store:
     async def list(self, prefix: str) -> tuple[str, ...]:
         """As `eco.ports.Store.list`; objects whose name is not a key are passed over."""
         at = self._at(folder(prefix))
-        there = await self._written(at) if prefix.endswith(_SNAPSHOTS) else ()
+        of_snapshots = prefix.endswith(_SNAPSHOTS)
+        there = await self._written(at) if of_snapshots else ()
         if not there and prefix.count("/") == 1:
             there = await self._of_cluster(prefix)
-        else:
-            there = there or [name async for name, _ in self._listed(at)]
+        elif not there:
+            there = [name async for name, size in self._listed(at) if not of_snapshots or size != len(_FAREWELL)]
         return tuple(sorted({name for name in there if is_key(name)}))
 
     async def _of_cluster(self, folder: str) -> Sequence[str]:

@@ -333,6 +333,22 @@ class S3UnderFaults:
 
         assert await store.list("k/snapshots/") == (kept,)
         assert since not in (await whole_bucket(versions, server))[0], "nothing stays where there is nothing to hide"
+        assert await store.read(before) is None, "else its data, left by a crash, would never be swept"
+
+    async def test_it_is_deleted_also_for_who_may_not_list_versions(
+        self, versions: Place, store: Store, server: Server, proxy: Proxy
+    ) -> None:
+        gone, kept = "k/snapshots/1", "k/snapshots/2"
+        for key in (gone, kept):
+            assert await store.create(key, b"ours")
+        suspended = {"Status": "Suspended"}
+        await server.ask("put_bucket_versioning", Bucket=versions.settings["bucket"], VersioningConfiguration=suspended)
+        assert await store.list("k/snapshots/") == (gone, kept)
+        await store.delete(gone)
+
+        proxy.faults.append(Fault("GET", 403, "AccessDenied", about="versions"))
+
+        assert await store.list("k/snapshots/") == (kept,)
 
     @pytest.mark.usefixtures("versions")
     async def test_what_names_the_newest_snapshot_is_read_as_it_was_written_last(self, store: Store) -> None:
