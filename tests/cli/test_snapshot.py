@@ -257,6 +257,30 @@ async def test_nor_in_the_place_of_one_whose_data_is_gone(eco: Eco, config: Path
         assert "n-late.json has no data beside it" in said
 
 
+@pytest.mark.parametrize("which", [("n-late",), ("--at", "2999-01-01T00:00"), ("--revision", "0")])
+async def test_who_can_read_no_manifest_is_told_why_and_not_only_that_there_is_none(
+    eco: Eco, config: Path, which: tuple[str, ...]
+) -> None:
+    for manifest in (config.parent / "store/test/snapshots").glob("*/*.json"):
+        manifest.write_bytes(b'{"version": 9}')
+
+    result = await eco("snapshot", "restore", *which, "--raw", config.parent / "db", "--config", config)
+
+    assert result.exit_code == 1
+    assert "has format version 9" in result.stderr
+
+
+async def test_nor_does_the_list_call_them_useless(eco: Eco, config: Path) -> None:
+    for manifest in (config.parent / "store/test/snapshots").glob("*/*.json"):
+        manifest.write_bytes(b'{"version": 9}')
+    for original in (config.parent / "store").glob("*_etcd.backup"):
+        original.unlink()
+
+    result = await eco("snapshot", "list", "--config", config)
+
+    assert (result.exit_code, "no snapshot that can be read here" in result.stderr) == (1, True)
+
+
 async def test_a_snapshot_without_its_data_cannot_be_verified(eco: Eco, config: Path) -> None:
     (config.parent / "store/n9_0000000000000003_etcd.backup").chmod(0)
     if os.geteuid() == 0:

@@ -64,7 +64,7 @@ def _show(view: ArchiveView, now: datetime) -> None:
         out = console(listing.WIDEST)
         out.print(listing.table(view, now, out.width))
     else:
-        warn("eco: the store holds no snapshot that can be restored from")
+        warn(f"eco: the store holds no snapshot that can be {'read here' if view.unread else 'restored from'}")
     _passed_over(view)
 
 
@@ -190,9 +190,8 @@ async def _restore(config: Config, wanted: _Wanted, target: restoring.Target, *,
     binary = str(config.etcd.binary) if config.etcd.binary else None
     async with archive(config) as opened:
         view = await opened.look()
+        _passed_over(view)
         chosen = wanted.among(view if wanted.name else await ours(view, config))
-        if not wanted.name:
-            _passed_over(view)
         with bars() as bar:
             if target.identity is None:
                 return chosen, await restoring.to_file(opened, chosen, target.path, bar, until=wanted.revision)
