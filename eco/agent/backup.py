@@ -88,7 +88,7 @@ LEAST, PACE = 600.0, 512 << 10
 """Seconds that any snapshot may take, and bytes a second below which one is given up: etcd keeps the pages of a
 snapshot that is being read from being used again, so that its file grows."""
 READ_BACK = 24 * 3600.0
-"""Seconds after which the owner reads the newest snapshot back."""
+"""Seconds after which the newest snapshot is read back, by the owner and by whoever else is about to delete."""
 RELISTED = 3600.0
 """Seconds after which the store is listed although none is due: the newest may be gone."""
 LAST_DOUBT = 10.0
@@ -309,7 +309,7 @@ class Backups:
 
     @property
     def _is_time_to_read(self) -> bool:
-        return self._owner_since is not None and self.world.now() - self._read_at >= READ_BACK
+        return self.world.now() - self._read_at >= READ_BACK
 
     async def _stands(self, newest: Snapshot, *, doubt: bool) -> bool:
         """Whether no other need take its place. Without `doubt` none does: it is only read to see an alarm end."""
@@ -416,6 +416,8 @@ class Backups:
             if self._rotten or self._is_time_to_read:
                 self._read_at = self.world.now()
                 await self._read_back(taken, self.least)
+                if self._expired():
+                    await self._list()  # somebody may have begun to restore meanwhile
             for snapshot in self._expired():
                 await self.world.archive.delete(snapshot)
                 log.info("A snapshot has served its time: %s.", snapshot.key, extra={"event": "snapshot.deleted"})

@@ -421,6 +421,37 @@ async def test_none_is_deleted_for_one_that_cannot_be_read_back(site: Site) -> N
     assert stage.backups.alarms() == ()
 
 
+async def test_nor_is_one_deleted_by_another_node_that_is_asked_for_a_snapshot(site: Site) -> None:
+    """It is what a person tries who has seen the alarm."""
+    owner, other = (Stage(site, me, keep=Retention(ttl=HOUR, keep=1)) for me in "ac")
+    await owner.turn()
+    owner.store.__class__ = Grudging
+    owner.time.passed += READ_BACK
+    for _ in range(4):
+        await later(owner, index=1)
+    other.time.passed, other.etcd.index = owner.time.passed, 46
+    keep_in(other, owner.store)
+
+    async with other.running():
+        await ask(other)
+
+    assert await owner.taken() == [41, 42, 43, 44, 45, 46]
+
+
+async def test_what_somebody_begins_to_restore_while_the_newest_is_read_back_is_not_deleted(site: Site) -> None:
+    stage = Stage(site, keep=Retention(ttl=HOUR, keep=1))
+    await stage.turn()
+    await later(stage, index=1)
+    oldest = (await stage.archive.look()).snapshots[0]
+    stage.time.passed += READ_BACK
+    mark = naming.reader_key(oldest.key, datetime.fromisoformat(stage.time.wall()))
+    read_slowly(stage, lambda: stage.store.objects.update({f"k/{mark}": b""}))
+
+    await later(stage, index=1)
+
+    assert await stage.taken() == [41, 42, 43]
+
+
 async def test_a_quiet_cluster_replaces_what_cannot_be_read_once_a_day_and_sees_when_it_can(stage: Stage) -> None:
     stage.store.__class__ = Grudging
     await stage.turn()

@@ -2892,4 +2892,18 @@ FOUND = (
         "if False else Disarm()",
         "tests/agent/test_agent_alarms.py::test_nospace_is_not_taken_back_beside_corrupt",
     ),
+    mutant(
+        "found: read back: who is not the owner deletes without it",
+        "eco/agent/backup.py",
+        "return self.world.now() - self._read_at >= READ_BACK",
+        "return self._owner_since is not None and self.world.now() - self._read_at >= READ_BACK",
+        "tests/agent/test_agent_backup.py::test_nor_is_one_deleted_by_another_node_that_is_asked_for_a_snapshot",
+    ),
+    mutant(
+        "found: read back: who has begun to restore meanwhile is not seen",
+        "eco/agent/backup.py",
+        "await self._list()  # somebody may",
+        "pass  # somebody may",
+        "tests/agent/test_agent_backup.py::test_what_somebody_begins_to_restore_while_the_newest_is_read_back_is_not_deleted",
+    ),
 )
