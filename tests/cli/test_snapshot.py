@@ -473,8 +473,10 @@ async def test_a_restore_that_is_told_to_end_leaves_nothing_behind(
     path = config.with_name("endless.yaml")
     path.write_text((await asyncio.to_thread(config.read_text)).replace(str(etcd_binaries.etcd), str(tools / "etcd")))
     command = ["snapshot", "restore", "--newest", "--to", str(to), "--config", str(path)]
-    heeding = partial(signal.signal, number, signal.SIG_DFL)  # the tests may run in the background, or under nohup
-    restore = await asyncio.create_subprocess_exec(Path(sys.executable).with_name("eco"), *command, preexec_fn=heeding)
+    # The tests may run in the background, or under nohup. Not by `preexec_fn`: a fork beside gRPC's threads may hang.
+    heeding = f"import os, signal, sys; signal.signal({number:d}, signal.SIG_DFL); os.execv(sys.argv[1], sys.argv[1:])"
+    eco = Path(sys.executable).with_name("eco")
+    restore = await asyncio.create_subprocess_exec(sys.executable, "-c", heeding, eco, *command)
     await until(partial(asyncio.to_thread, begun.exists), 60, "the restore has begun")
 
     restore.send_signal(number)
