@@ -286,7 +286,8 @@ def _turn(view: View, source: DataSet | Snapshot) -> str:
     ]
     work, me = view.o.work, (view.abroad, view.holding is Holding.LATE, view.o.me)
     hindered = view.o.upkeep.unwritable or (work.failed and work.number == view.next_number)
-    mine = [] if hindered else [me]
+    # Who leaves may have let its provider end it already, and would take the new generation's first writes along.
+    mine = [] if hindered or view.presence(view.o.me) is Presence.LEAVING else [me]
     return min([*able, *mine], default=me)[-1]
 
 

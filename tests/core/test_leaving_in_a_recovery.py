@@ -5,10 +5,12 @@ from __future__ import annotations
 from msgspec.structs import replace
 
 from eco.core.decision import Situation
-from eco.core.model import Group, Intent, Presence
+from eco.core.model import Group, Intent, Presence, Report, Snapshot
 from eco.core.sight import Known
-from eco.core.steps import Restore, Stop
+from eco.core.steps import Restore, Step, Stop
 from tests.core.scenes import NOW, POLICY, mine, nothing, scene, settled
+
+SNAP = Snapshot("at70", 70, 1, generation=1, consistent_index=70, term=2, raw_sha256="x")
 
 
 def test_a_survivor_that_is_asked_to_leave_founds_first() -> None:
@@ -21,6 +23,21 @@ def test_a_survivor_that_is_asked_to_leave_founds_first() -> None:
 
     assert isinstance(asked.step, Restore)
     assert isinstance(taken.step, Restore)
+
+
+def test_who_leaves_founds_from_a_snapshot_only_where_nobody_else_can() -> None:
+    """Its provider may end it at any moment, with what it alone has acknowledged by then."""
+
+    def step(peers: dict[str, Report | None]) -> Step:
+        o = scene(mine(pledge=2), peers, gone=("c",), snapshots=(SNAP,))
+        assert isinstance(o.group, Known)
+        return settled(replace(o, group=Known(_leaving(o.group.value)))).step
+
+    beside_one_that_stays = step({"b": nothing("b"), "c": None})
+    alone = step({"b": replace(nothing("b"), unable=True), "c": None})
+
+    assert "b founds generation 2" in beside_one_that_stays.because
+    assert isinstance(alone, Restore)
 
 
 def test_it_does_not_stay_for_ever_once_it_is_told_to_stop() -> None:

@@ -2906,4 +2906,11 @@ FOUND = (
         "pass  # somebody may",
         "tests/agent/test_agent_backup.py::test_what_somebody_begins_to_restore_while_the_newest_is_read_back_is_not_deleted",
     ),
+    mutant(
+        "found: who leaves founds from a snapshot",
+        "eco/core/reseeding.py",
+        "hindered or view.presence(view.o.me) is Presence.LEAVING else",
+        "hindered else",
+        "tests/core/test_leaving_in_a_recovery.py::test_who_leaves_founds_from_a_snapshot_only_where_nobody_else_can",
+    ),
 )
