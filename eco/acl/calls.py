@@ -9,7 +9,7 @@ from eco.acl.rights import Mode, Permission, Span
 from eco.errors import Refused
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable, Sequence
+    from collections.abc import Callable, Sequence
 
     from eco.ports import EtcdApi
 
@@ -18,17 +18,24 @@ _MODES = (Mode.READ, Mode.WRITE, Mode.BOTH)
 _MADE_WITHOUT = "no password user"
 
 
-async def look(api: EtcdApi, urls: Sequence[str], users: Iterable[str], password: Callable[[str], str]) -> p.Found:
-    """All that etcd has. The passwords of `users` are tried, which costs etcd some 70 ms of a core each.
+async def look(api: EtcdApi, urls: Sequence[str], wanted: p.Wanted, password: Callable[[str], str]) -> p.Found:
+    """What etcd has of the `wanted` roles and users, and the names of the others: those may be thousands, and may go
+    while they are asked for. The passwords of the wanted users are tried, which costs etcd some 70 ms of a core each.
 
     Raises as `EtcdApi`.
     """
     enabled = (await api.auth(urls, "AuthStatus")).enabled
-    roles = {name: await _role(api, urls, name) for name in (await api.auth(urls, "RoleList")).roles if name != p.ROOT}
-    names = (await api.auth(urls, "UserList")).users
-    found = {name: frozenset((await api.auth(urls, "UserGet", name=name)).roles) for name in names}
-    tried = {name: await _try(api, urls, name, password(name)) for name in users if enabled and name in found}
-    return p.Found(enabled, roles, found, tried or dict.fromkeys(found, p.Password.UNTRIED))
+    roles = {
+        name: await _role(api, urls, name) if name in wanted.roles else ()
+        for name in (await api.auth(urls, "RoleList")).roles
+        if name != p.ROOT
+    }
+    users = {
+        name: frozenset((await api.auth(urls, "UserGet", name=name)).roles if name in wanted.users else ())
+        for name in (await api.auth(urls, "UserList")).users
+    }
+    tried = {name: await _try(api, urls, name, password(name)) for name in users if enabled and name in wanted.users}
+    return p.Found(enabled, roles, users, tried or dict.fromkeys(users, p.Password.UNTRIED))
 
 
 async def _role(api: EtcdApi, urls: Sequence[str], name: str) -> tuple[Permission, ...]:

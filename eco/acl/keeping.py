@@ -39,7 +39,7 @@ class Keeper(Struct, frozen=True):
         """What would change. Raises as `EtcdApi`, and `Unavailable` for a password that cannot be had."""
         aim = wanted(self.acl)
         chosen = passwords(self.acl, self.secret)
-        found = await look(api, urls, sorted(aim.users), lambda user: chosen.get(user) or drawn(self.secret, user))
+        found = await look(api, urls, aim, lambda user: chosen.get(user) or drawn(self.secret, user))
         made = plan(found, aim)
         named = self.common_name in (aim.users if aim.prune else found.users.keys() | aim.users.keys())
         return Plan(

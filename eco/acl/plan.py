@@ -37,7 +37,8 @@ class Password(Enum):
 
 
 class Found(Struct, frozen=True):
-    """What etcd has. `passwords` holds those users whose password was tried."""
+    """What etcd has; of roles and users that are not wanted, the names are enough. `passwords` holds those users whose
+    password was tried."""
 
     enabled: bool
     roles: Mapping[str, tuple[Permission, ...]]

@@ -16,7 +16,7 @@ from __future__ import annotations
 
 import asyncio
 import logging
-from contextlib import asynccontextmanager
+from contextlib import asynccontextmanager, suppress
 from dataclasses import dataclass, field
 from math import inf
 from typing import TYPE_CHECKING, NamedTuple
@@ -314,17 +314,17 @@ class Backups:
     async def _stands(self, newest: Snapshot, *, doubt: bool) -> bool:
         """Whether no other need take its place. Without `doubt` none does: it is only read to see an alarm end."""
         if doubt or self._rotten:
-            await self._read_back(newest, self.least)
+            await self._read_back(newest)
         return not (doubt and self._rotten)
 
-    async def _read_back(self, snapshot: Snapshot, patience: float) -> None:
-        """Learn whether the store gives it back as it was written. One that is merely slow does: it would take no
-        other in time."""
+    async def _read_back(self, snapshot: Snapshot) -> None:
+        """Learn whether the store gives it back as it was written, at the pace at which it has to take one."""
+        patience = self._patience(snapshot.stored_size)
         try:
             async with asyncio.timeout(patience):
                 why = "" if await self.world.archive.holds(snapshot) else "it is not as it was written"
         except TimeoutError:
-            why = ""
+            why = f"it did not come within {patience:.0f} s"
         except (Unavailable, Refused, Corrupt) as fault:
             why = str(fault)
         self._rotten = why and f"the snapshot {snapshot.key} cannot be read back: {why}"
@@ -347,7 +347,7 @@ class Backups:
             raise Refused("etcd has raised the alarm CORRUPT: no snapshot is taken of data that may be wrong")
         if view.my_id in self._doubted:
             raise Refused("the data of this member differs from another's: no snapshot is taken of what may be wrong")
-        patience = max(self.least, status.db_size / PACE)
+        patience = self._patience(status.db_size)
         log.info("Taking a snapshot: %s.", because, extra={"event": "snapshot.begins"})
         self._failed_saving = True
         async with self._under_way() as seconds:
@@ -415,7 +415,7 @@ class Backups:
             await self._list()
             if self._rotten or self._is_time_to_read:
                 self._read_at = self.world.now()
-                await self._read_back(taken, self.least)
+                await self._read_back(taken)
                 if self._expired():
                     await self._list()  # somebody may have begun to restore meanwhile
             for snapshot in self._expired():
@@ -479,7 +479,8 @@ class Backups:
         newest = self._newest(view)
         if newest is None or self._taken > taken:
             return said
-        await self._read_back(newest, LAST_DOUBT)
+        with suppress(TimeoutError):  # what was known of it counts: a store that is slow would take no other in time
+            await asyncio.wait_for(self._read_back(newest), LAST_DOUBT)
         return await self._left(view, left, applied, anyway=True) if self._rotten else said
 
     async def _whole_log(self) -> Path | None:
@@ -631,6 +632,9 @@ class Backups:
         begun = self._begun[1] if self._begun is not None else now
         last = since(newest, self._checked_at(newest), now) or begun
         return now - last if overdue(last, now, self._after) else 0.0
+
+    def _patience(self, size: int) -> float:
+        return max(self.least, size / PACE)
 
     def _owner(self, view: View) -> str:
         return owner(view, saving=self.saving, failing=self.fails)

@@ -9,7 +9,7 @@ import pytest
 
 from eco.acl.calls import look, take
 from eco.acl.keeping import Keeper
-from eco.acl.plan import ROOT, AddRole, Found, Permit, Step, Wanted, plan
+from eco.acl.plan import ROOT, AddRole, Permit, Plan, Step, Wanted, plan
 from eco.acl.rights import Mode, Permission, Span, below
 from eco.config.access import AclConfig, PermissionConfig, RoleConfig, UserConfig
 from eco.errors import Refused, Unavailable
@@ -115,6 +115,23 @@ async def test_passwords_are_compared_and_never_kept(guarded: Guarded) -> None:
         await guarded.get(guarded.client("ann", "another"), "/foo1")
 
 
+async def test_users_and_roles_of_others_may_come_and_go_meanwhile(guarded: Guarded) -> None:
+    agent, urls = guarded.agent, guarded.urls
+    for n in range(40):
+        await agent.auth(urls, "RoleAdd", name=f"r{n}")
+        await agent.auth(urls, "UserAdd", name=f"u{n}", options={"no_password": True})
+
+    async def remove() -> None:
+        for n in sorted(range(40), key=str, reverse=True):
+            await agent.auth(urls, "RoleDelete", role=f"r{n}")
+            await agent.auth(urls, "UserDelete", name=f"u{n}")
+
+    made, _ = await asyncio.gather(Keeper(AclConfig(), SECRET).apply(agent, urls), remove(), return_exceptions=True)
+
+    assert isinstance(made, Plan), made
+    assert (await agent.auth(urls, "UserList")).users == ["eco-agent"]
+
+
 async def test_a_mode_is_narrowed_behind_a_stand_in_as_etcd_has_it(guarded: Guarded) -> None:
     agent, urls = guarded.agent, guarded.urls
     wide, point = Permission(Span(b"a", b"c"), Mode.BOTH), Permission(Span(b"a"), Mode.BOTH)
@@ -124,12 +141,12 @@ async def test_a_mode_is_narrowed_behind_a_stand_in_as_etcd_has_it(guarded: Guar
         await take(agent, urls, step, str)
     narrow = Wanted(False, {"r": (point, Permission(wide.span, Mode.READ))}, {})
 
-    made = plan(await _found(guarded), narrow)
+    made = plan(await look(agent, urls, narrow, str), narrow)
     for step in made.steps:
         await take(agent, urls, step, str)
 
     assert len(made.steps) == 6
-    assert set((await _found(guarded)).roles["r"]) == {point, more, Permission(wide.span, Mode.READ)}
+    assert set((await look(agent, urls, narrow, str)).roles["r"]) == {point, more, Permission(wide.span, Mode.READ)}
     with pytest.raises(Refused):
         await take(agent, urls, AddRole("r"), str)
 
@@ -150,10 +167,6 @@ async def test_a_log_in_outlives_the_idle_connections_that_it_tries(guarded: Gua
     with pytest.raises(Denied, match="no login that etcd takes"):
         entering.result()
     await client.close()
-
-
-async def _found(guarded: Guarded) -> Found:
-    return await look(guarded.agent, guarded.urls, (), str)
 
 
 async def test_who_knows_roots_password_takes_over_foreign_data(guarded: Guarded) -> None:

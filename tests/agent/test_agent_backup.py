@@ -83,6 +83,7 @@ class Etcd:
     breaks: Exception | None = None
     asked: list[str] = field(default_factory=list)
     held: asyncio.Event | None = None
+    size: int = 0
 
     async def status(self, urls: Sequence[str]) -> m.MemberStatus:
         self.asked.append(f"status {urls[0]}")
@@ -109,7 +110,8 @@ class Etcd:
 
     def said(self, me: str, leader: str = "b") -> m.MemberStatus:
         applied = self.index - self.sent
-        return m.MemberStatus(me, "c", leader, 3, self.index, applied, 7, is_learner=False, errors=self.errors)
+        status = m.MemberStatus(me, "c", leader, 3, self.index, applied, 7, is_learner=False, errors=self.errors)
+        return replace(status, db_size=self.size)
 
 
 class Time:
@@ -419,6 +421,29 @@ async def test_none_is_deleted_for_one_that_cannot_be_read_back(site: Site) -> N
     await later(stage, index=1)
     assert await stage.taken() == [45, 46]
     assert stage.backups.alarms() == ()
+
+
+class Endless(MemoryStore):
+    """Takes everything, and never gets to the end of giving the data of a snapshot back."""
+
+    async def download(self, key: str) -> AsyncGenerator[bytes]:
+        async for part in super().download(key):
+            yield part
+        await asyncio.Future()
+
+
+async def test_nor_for_one_that_does_not_come_back_in_time(site: Site) -> None:
+    stage = Stage(site, keep=Retention(ttl=HOUR, keep=1))
+    await stage.turn()
+    stage.store.__class__, stage.backups.least = Endless, 0.05
+    stage.etcd.size = 1 << 30  # time enough to take them
+    stage.time.passed += READ_BACK
+
+    for _ in range(2):
+        await later(stage, index=1)
+
+    assert await stage.taken() == [41, 42, 43]
+    assert "cannot be read back: it did not come within" in "".join(stage.backups.alarms())
 
 
 async def test_nor_is_one_deleted_by_another_node_that_is_asked_for_a_snapshot(site: Site) -> None:
@@ -1174,6 +1199,20 @@ async def test_a_final_one_is_not_left_out_for_one_that_is_rotten(stage: Stage) 
     await stage.backups.final(stage.look(), left(stage, 41, 41))
 
     assert await stage.taken() == [41, 41]
+
+
+@pytest.mark.parametrize(("before", "taken"), [(Grudging, [41, 41]), (MemoryStore, [41])])
+async def test_a_stop_that_has_no_time_to_read_one_back_goes_by_what_it_knew(
+    stage: Stage, monkeypatch: pytest.MonkeyPatch, before: type[MemoryStore], taken: list[int]
+) -> None:
+    stage.store.__class__ = before
+    await stage.turn()
+    stage.store.__class__ = Endless
+    monkeypatch.setattr("eco.agent.backup.LAST_DOUBT", 0.01)
+
+    await stage.backups.final(stage.look(), left(stage, 41, 41))
+
+    assert await stage.taken() == taken
 
 
 async def test_nor_for_one_whose_manifest_has_rotted_since_it_was_read(stage: Stage) -> None:

@@ -2913,4 +2913,11 @@ FOUND = (
         "hindered else",
         "tests/core/test_leaving_in_a_recovery.py::test_who_leaves_founds_from_a_snapshot_only_where_nobody_else_can",
     ),
+    mutant(
+        "found: read back: one that does not come passes",
+        "eco/agent/backup.py",
+        'why = f"it did not come within {patience:.0f} s"',
+        'why = ""',
+        "tests/agent/test_agent_backup.py::test_nor_for_one_that_does_not_come_back_in_time",
+    ),
 )
