@@ -46,7 +46,8 @@ def aloof(view: View) -> str:
 
 def _standing(view: View, memory: Memory) -> Standing:
     leaves = view.presence(view.o.me) is Presence.LEAVING and isinstance(view.o.process, Stopped)
-    if leaves and (view.removed or _outlived(view) or (_never_held(view) and not _forgotten(view, memory))):
+    spare = view.removed or _outlived(view) or _no_member(view)
+    if leaves and (spare or (_never_held(view) and not _forgotten(view, memory))):
         return Standing.LEFT
     return Standing.VOTER if view.serving else Standing.UNDER_WAY
 
@@ -56,13 +57,20 @@ def _outlived(view: View) -> bool:
     return view.quorum_seen and view.charter is not None and 0 < view.generation < view.charter.number
 
 
+def _no_member(view: View) -> bool:
+    """No data tells which member I was, as there is none or the disk cannot be read, and the cluster that serves has
+    none of my instance."""
+    if view.theirs is None or not view.quorum_seen or (view.disk is not None and view.disk.data is not Data.ABSENT):
+        return False
+    return view.o.me not in map(view.name_of, view.theirs.members)
+
+
 def _never_held(view: View) -> bool:
     """Nothing lies on this node's disk, and nothing is awaited there: it has not begun, or has not got further than to
-    be let in. A voter on record is about to begin, or is the witness of its own loss. What is set aside counts where
-    nothing serves."""
+    be let in. A voter on record is about to begin, or is the witness of its own loss."""
     disk = view.disk
     votes = any(voter.name == view.o.me for voters in view.voter_sets for voter in voters)
-    if disk is None or disk.data is not Data.ABSENT or (disk.aside and not view.quorum_seen) or votes:
+    if disk is None or disk.data is not Data.ABSENT or disk.aside or votes:
         return False
     return view.holding is Holding.EMPTY or (disk.stamp.join is not None and not disk.stamp.started)
 

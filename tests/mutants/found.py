@@ -1318,13 +1318,6 @@ FOUND = (
         "tests/sim/test_lent_databases.py::test_a_log_that_was_given_up_is_tried_again_when_somebody_comes_who_has_a_database",
     ),
     mutant(
-        "found: what was set aside holds an instance for ever",
-        "eco/core/news.py",
-        "(disk.aside and not view.quorum_seen)",
-        "disk.aside",
-        "tests/sim/test_surplus_nodes.py::test_what_was_set_aside_holds_no_instance_while_a_cluster_serves",
-    ),
-    mutant(
         "found: forced data is started beside a majority that serves",
         "eco/core/view.py",
         "if self._would_oust:",
@@ -2919,5 +2912,26 @@ FOUND = (
         'why = f"it did not come within {patience:.0f} s"',
         'why = ""',
         "tests/agent/test_agent_backup.py::test_nor_for_one_that_does_not_come_back_in_time",
+    ),
+    mutant(
+        "found: what was set aside holds an instance for ever",
+        "eco/core/news.py",
+        "view.disk.data is not Data.ABSENT)",
+        "(view.disk.data is not Data.ABSENT or view.disk.aside))",
+        "tests/sim/test_surplus_nodes.py::test_what_was_set_aside_holds_no_instance_while_a_cluster_serves",
+    ),
+    mutant(
+        "found: a broken machine holds its instance for ever",
+        "eco/core/news.py",
+        " or _no_member(view)",
+        "",
+        "tests/sim/test_surplus_nodes.py::test_a_broken_machine_holds_its_instance_until_the_others_serve_without_it_and_no_longer",
+    ),
+    mutant(
+        "found: a broken machine lets its instance end while it is a voter",
+        "eco/core/news.py",
+        "view.o.me not in map(view.name_of, view.theirs.members)",
+        "True",
+        "tests/sim/test_surplus_nodes.py::test_a_broken_machine_holds_its_instance_until_the_others_serve_without_it_and_no_longer",
     ),
 )

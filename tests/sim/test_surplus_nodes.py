@@ -324,3 +324,27 @@ def test_a_voter_that_begins_without_volume_and_records_holds_its_instance_besid
         await stage.until(lambda _: late.released, WELL, "released")
 
     told("abc", story)
+
+
+@pytest.mark.parametrize("lacks", ["its disk", "the store"])
+def test_a_broken_machine_holds_its_instance_until_the_others_serve_without_it_and_no_longer(lacks: str) -> None:
+    """It cannot tell which member it was, or whether the records name it."""
+
+    async def story(stage: Stage) -> None:
+        first, (broken, _) = leader(stage), followers(stage)
+        first.set_paused(paused=True)
+        if lacks == "its disk":
+            broken.volume.trouble = "Input/output error"
+            broken.kill_etcd()
+        else:
+            stage.store.cut.add(broken.name)
+            wipe(broken)
+
+        scale_in(stage, broken)
+
+        await stage.for_seconds(60)
+        assert not broken.released, "it is a voter, and may be needed"
+        first.set_paused(paused=False)
+        await stage.until(lambda _: broken.released, LONG, "released")
+
+    told("abc", story)
