@@ -15,7 +15,7 @@ from msgspec import Struct
 from msgspec.structs import replace
 
 from eco.agent import seen
-from eco.agent.claiming import GRACE, Claiming
+from eco.agent.claiming import GRACE, Claiming, numbered
 from eco.core.model import Data, Id, Instance, Join, Origin, Roster, Running, Stamp
 from eco.core.setups import minor
 from eco.core.sight import Known
@@ -312,7 +312,7 @@ class Actor(Struct, frozen=True):
             raise Refused(f"etcd's answer does not list {member}, the member it added")
         theirs = seen.known(o.theirs, "serving cluster")
         join = Join(step.generation, step.token, theirs.mine.cluster_id, member, _pairs(members, member, o.me), o.me)
-        self.world.data.stamp("join.stamp", replace(seen.disk(o).stamp, join=join))
+        self.world.data.stamp("join.stamp", replace(numbered(o), join=join))
         return f"accepted as learner {member}"
 
     async def _outgrow(self, urls: tuple[str, ...], o: Observation) -> None:

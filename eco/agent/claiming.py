@@ -216,15 +216,22 @@ class Claiming(Struct, frozen=True):
         return f"what was restored for generation {step.number} is given up"
 
 
-def _completed(o: Observation) -> Stamp:
-    """My stamp, with what the records know of data that has lost its own: once set aside, nothing else tells."""
-    view, disk = view_of(o), seen.disk(o)
-    stamp, charter, voter = disk.stamp, view.my_charter, view.recorded.get(disk.member_id)
+def numbered(o: Observation) -> Stamp:
+    """My stamp, with the generation of data that has lost its own: once set aside, nothing else tells."""
+    view, stamp = view_of(o), seen.disk(o).stamp
+    charter = view.my_charter
     if stamp.generation or charter is None:
         return stamp
-    if not disk.stamped and voter is not None and voter.incarnation:
-        stamp = replace(stamp, name=voter.name, incarnation=voter.incarnation)
     return replace(stamp, generation=charter.number, token=charter.token, registry_id=view.my_registry)
+
+
+def _completed(o: Observation) -> Stamp:
+    """The same, and whose that data is by the records."""
+    disk, stamp = seen.disk(o), numbered(o)
+    voter = view_of(o).recorded.get(disk.member_id)
+    if disk.stamped or not stamp.generation or voter is None or not voter.incarnation:
+        return stamp
+    return replace(stamp, name=voter.name, incarnation=voter.incarnation)
 
 
 def _side(step: Restore, disk: Disk, o: Observation, drawn: Callable[[], str]) -> Side:

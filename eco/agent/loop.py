@@ -88,8 +88,6 @@ class Loop:
         """Me, as I was listed when etcd's and my own addresses were chosen."""
         self.moved = False
         """I was listed elsewhere since: this life ends, and the next one begins there."""
-        self.dismissed = False
-        """The group is to be empty: I stop for good, and my instance is to end."""
         self._woken = asyncio.Event()
         self._started: asyncio.Queue[Observation] = asyncio.Queue()
         """The looks on which etcd was started."""
@@ -201,7 +199,7 @@ class Loop:
             self.journal.heard(order, o.me, self.world.wall())
         if self.intent.stopping_since is None and dismissed(view_of(o)):
             log.warning("The group is to have no instance any more: stopping in order, for good.")
-            self.dismissed = True
+            self.intent = replace(self.intent, dismissed=True)
             self._stop()
         if not isinstance(ticked.decision.step, Start):  # which waits for no disk; any other may fail for long
             self.cautions.keep(self.memory.cautions, o)

@@ -179,7 +179,7 @@ class Agent:
         if self._world.binaries.version.warning:
             log.warning("%s", self._world.binaries.version.warning)
         await self._live()
-        if self._loop.dismissed:
+        if self._loop.intent.dismissed:
             await self._part()
         elif not self._loop.moved:
             await self._take_final(self._final_patience, insist=self._final_patience / 2)

@@ -961,11 +961,12 @@ NOT_COMPARED = Unknown("what etcd would be started with was not looked at")
 
 class Intent(Struct, frozen=True):
     """What people and supervisors ask of this node. `stopping_since` and `leaving_since` are on
-    the observation's clock, None when not asked."""
+    the observation's clock, None when not asked. `dismissed`: the stop is for good, as the group was to be empty."""
 
     stopping_since: float | None = None
     leaving_since: float | None = None
     paused: bool = False
+    dismissed: bool = False
 
 
 class Observation(Struct, frozen=True):

@@ -87,8 +87,10 @@ def _is_last(view: View, policy: Policy) -> bool:
 
 
 def dismissed(view: View) -> bool:
-    """The provider takes this instance away, and wants none in its place: all are to stop, for good."""
-    return view.group is not None and view.group.desired == 0 and view.presence(view.o.me) is Presence.LEAVING
+    """The provider takes this instance away, and wants none in its place: all are to stop, for good. Who has
+    begun to lets its instance end, whatever the provider says by then."""
+    empty = view.group is not None and view.group.desired == 0 and view.presence(view.o.me) is Presence.LEAVING
+    return empty or view.o.intent.dismissed
 
 
 def _holds(view: View) -> bool:

@@ -407,7 +407,7 @@ async def test_a_group_that_is_to_be_empty_stops_in_order_and_a_supervisor_may_a
         a.provider.group = replace(a.provider.group, instances=(leaving,), desired=0)
         await wait_until(lambda: a.child.graces == [15.0], SOON, "etcd is asked to end")
         a.loop.ask_to_stop()
-        assert (a.loop.dismissed, a.child.graces) == (True, [15.0])
+        assert (a.loop.intent.dismissed, a.child.graces) == (True, [15.0])
         a.loop.ask_to_stop()
         await asyncio.wait_for(life, SOON)
 

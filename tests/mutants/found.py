@@ -2934,4 +2934,19 @@ FOUND = (
         "True",
         "tests/sim/test_surplus_nodes.py::test_a_broken_machine_holds_its_instance_until_the_others_serve_without_it_and_no_longer",
     ),
+    mutant(
+        "found: data without a stamp is set aside without its generation",
+        "eco/agent/act.py",
+        "replace(numbered(o), join=join)",
+        "replace(seen.disk(o).stamp, join=join)",
+        "tests/sim/test_traces_of_recoveries.py::test_data_that_has_lost_its_stamp_still_counts_once_it_is_set_aside",
+    ),
+    mutant(
+        "found: a dismissal is forgotten when the provider falls silent",
+        "eco/core/stopping.py",
+        "return empty or view.o.intent.dismissed",
+        "return empty",
+        "tests/sim/test_final_snapshots.py"
+        "::test_who_stops_for_good_stores_its_data_although_the_provider_has_fallen_silent_since",
+    ),
 )

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING
 
 import pytest
 
+from eco.core.model import Presence
 from eco.sim.agent import CLUSTER
 from eco.sim.stage import Stage, healthy
 from eco.snapshots.naming import manifest_key
@@ -166,6 +167,30 @@ def test_a_leader_without_the_store_is_not_left_alone_with_the_final_snapshot(ho
         await said_after_all_disks_are_lost(stage)
 
     told("abc", story)
+
+
+def test_who_stops_for_good_stores_its_data_although_the_provider_has_fallen_silent_since() -> None:
+    """Its agent lets the instance end after that. The leader's reaches neither provider nor store."""
+
+    async def story(stage: Stage) -> None:
+        await stage.for_seconds(100)
+        last, (first,) = leader(stage), followers(stage)
+        agent = first.agent
+        assert agent is not None
+        stage.provider.cut.add(last.name)
+        stage.store.cut.add(last.name)
+        stage.provider.desired, first.presence, last.presence = 0, Presence.LEAVING, Presence.LEAVING
+        await stage.until(lambda _: agent.loop.intent.stopping_since is not None, WELL, "dismissed", every=INSTANT)
+        stage.provider.down = True
+        await stage.until(lambda _: first.agent is None, WELL, "stopped")
+
+        destroy(stage, "ab")
+        stage.provider.heal()
+        stage.provider.desired = 1
+        stage.add("c").start_agent()
+        await stage.until(healthy("c"), WELL, "recovered")
+
+    told("ab", story)
 
 
 def test_what_the_log_alone_holds_outlasts_a_store_that_fails_after_the_database_is_stored() -> None:

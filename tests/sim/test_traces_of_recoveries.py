@@ -525,6 +525,29 @@ def test_data_that_was_set_aside_counts_trace05() -> None:
     assert generations(told("abc", story, loses=True)) == [1, 2]
 
 
+def test_data_that_has_lost_its_stamp_still_counts_once_it_is_set_aside() -> None:
+    """It was off during a recovery, and the generation that it joins is lost before its first snapshot."""
+
+    async def story(stage: Stage) -> None:
+        await stage.for_seconds(100)
+        late = stage.machines["c"]
+        late.lose_power()
+        late.volume.stamp, stage.store.upload = None, WELL
+        destroy(stage, "b")
+        await stage.for_seconds(30)
+        await order(stage, 2, "c")
+        await stage.until(founded(2), WELL, "founded")
+        late.power_on()
+        await stage.until(lambda _: bool(late.volume.asides), WELL, "set aside", every=INSTANT)
+
+        destroy(stage, "a")
+        await stage.until(founded(3), WELL, "recovered")
+
+        assert stage.judge.charters[3].source in late.volume.asides
+
+    told("abc", story, loses=True)
+
+
 @pytest.mark.parametrize("mended", [True, False])
 def test_data_that_was_set_aside_and_cannot_be_read_is_awaited(*, mended: bool) -> None:
     """It was set aside to join a generation that is lost before its first snapshot: an older snapshot is left."""
