@@ -181,7 +181,7 @@ class Agent:
         await self._live()
         if self._loop.intent.dismissed:
             await self._part()
-        elif not self._loop.moved:
+        elif self._stop_asked.is_set() or not self._loop.moved:  # who has only moved is back at once
             await self._take_final(self._final_patience, insist=self._final_patience / 2)
         return TRY_AGAIN if self._loop.moved else OK
 

@@ -7,9 +7,11 @@ from typing import TYPE_CHECKING
 import pytest
 
 from tests.e2e.patience import CROWDED, eventually
-from tests.e2e.recovery import power_off, revive
+from tests.e2e.recovery import manifests, power_off, revive
 
 if TYPE_CHECKING:
+    from collections.abc import Callable
+
     from tests.e2e.harness import Fleet
 
 pytestmark = pytest.mark.long
@@ -46,3 +48,24 @@ def test_two_members_that_come_back_at_each_others_address_stay_members_row41(tr
     eventually(lambda: {member.name: member.peer_url for member in trio.members()} == at_home, 60, "all are at home")
     trio.ledger.flowing()
     assert trio.ids() == ids
+
+
+def test_the_last_to_stop_takes_the_final_snapshot_although_it_is_listed_elsewhere_meanwhile(
+    new_fleet: Callable[..., Fleet],
+) -> None:
+    """No next life may come, in which it would start there."""
+    fleet = new_fleet("a")
+    only = fleet["a"]
+    fleet.start()
+    fleet.healthy(60)
+    only.ask("snapshot")
+    only.etcd.put("k/last", "1")
+    slow = only.pause_etcd()
+
+    only.terminate()
+    fleet.readdress("a")
+    eventually(lambda: "I am listed at" in only.log.read_text(), 30, "it has heard of that", explain=only.tail)
+    only.resume_etcd(slow)
+    only.ended(60)
+
+    assert max(each["revision"] for each in manifests(fleet).values()) == 2
