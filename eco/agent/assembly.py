@@ -32,6 +32,7 @@ from eco.errors import ConfigError, Corrupt, EcoError, Problem, Unavailable
 from eco.etcd import flags, install
 from eco.etcd.client import EtcdClient, Login, Tls
 from eco.etcd.datadir import EtcdDirectory
+from eco.etcd.durable import explained
 from eco.etcd.flags import EtcdSettings, Transport
 from eco.etcd.process import EtcdProcess
 from eco.etcd.rewriting import rewrite
@@ -189,7 +190,7 @@ def settings(
     config: Config, instance: Instance, credentials: Credentials | None = None, members: Speech | None = None
 ) -> EtcdSettings:
     """etcd's settings on this node, for the address under which it is listed. `members` is how it speaks with them
-    now, without which it does as it is configured."""
+    now, without which it does as it is configured. Raises `Unavailable`: some of them are asked of the disk."""
     etcd = config.etcd
     clients, peers = etcd.client_transport_security, etcd.peer_transport_security
     members = members or Speech(peers.enabled, peers.enabled)
@@ -197,6 +198,10 @@ def settings(
     among = "https" if members.secure else "http"
     first = clients.schemes[0]
     advertised = _url(first, etcd.advertise_address or instance.address, instance.client_port)
+    with explained(etcd.data_dir):
+        quota_bytes = quota(etcd)
+        auth_token = signing.flag(etcd.jwt_auth_token_config, Path(etcd.data_dir) / "eco" / "secrets")
+        peer = _with_members(peers, credentials, Path(etcd.data_dir)) if members.certificates else Transport()
     return EtcdSettings(
         name=instance.name,
         data_dir=Path(etcd.data_dir),
@@ -207,14 +212,14 @@ def settings(
         metrics_urls=(_url(first, listen, etcd.metrics_port),) if etcd.metrics_port else (),
         heartbeat_ms=round(etcd.heartbeat_interval * 1000),
         election_ms=round(etcd.election_timeout * 1000),
-        quota_bytes=quota(etcd),
+        quota_bytes=quota_bytes,
         compaction_mode="revision" if etcd.auto_compaction_mode == "revision" else "periodic",
         compaction_retention=etcd.auto_compaction_retention,
         max_request_bytes=etcd.max_request_bytes,
         log_level=etcd.log_level,
-        auth_token=signing.flag(etcd.jwt_auth_token_config, Path(etcd.data_dir) / "eco" / "secrets"),
+        auth_token=auth_token,
         client=credentials.laid_out(peers=False) if credentials and clients.own else _transport(clients),
-        peer=_with_members(peers, credentials, Path(etcd.data_dir)) if members.certificates else Transport(),
+        peer=peer,
         extra=tuple(sorted(etcd.extra_flags.items())),
     )
 

@@ -182,7 +182,7 @@ class Agent:
         if self._loop.intent.dismissed:
             await self._part()
         elif self._stop_asked.is_set() or not self._loop.moved:  # who has only moved is back at once
-            await self._take_final(self._final_patience, insist=self._final_patience / 2)
+            await self._take_final(self._final_patience)
         return TRY_AGAIN if self._loop.moved else OK
 
     async def _live(self) -> None:
@@ -232,13 +232,13 @@ class Agent:
         while not await self._take_final(UNHURRIED) and not self._stop_asked.is_set():
             await self._rest(PARTING)
 
-    async def _take_final(self, patience: float, insist: float = 0.0) -> bool:
+    async def _take_final(self, patience: float) -> bool:
         """The last one to stop stores what its etcd has left behind; not for longer than its patience, nor when it
         is told to stop again. False when that failed."""
         o, decision = self._last or (None, None)
         if o is None or decision is None or not isinstance(decision.step, Stop) or not decision.step.final:
             return True
-        work = asyncio.create_task(self._backups.final(o, self._data.path / MEMBER, insist))
+        work = asyncio.create_task(self._backups.final(o, self._data.path / MEMBER, self._final_patience / 2))
         hurry = asyncio.create_task(self._hurried.wait())
         await asyncio.wait((work, hurry), timeout=patience, return_when=asyncio.FIRST_COMPLETED)
         for task in (work, hurry):
@@ -260,9 +260,10 @@ class Agent:
     # ------------------------------------------------------------ beginning
 
     async def _myself(self) -> Instance | None:
-        """My own address: the provider's word, or what it said last time; None when told to stop first."""
+        """My own address: the provider's word, or what it said last time; None when there is neither by the time of
+        a stop. Who is told to stop asks once all the same: only the loop awaits a turn and takes a final snapshot."""
         pause = 0.5
-        while not self._stop_asked.is_set():
+        while True:
             try:
                 async with asyncio.timeout(AT_FIRST):
                     self._loop.looker.heard(await self._world.provider.look())
@@ -276,13 +277,14 @@ class Agent:
                 return self._loop.looker.instance
             await self._tell_of_my_data()
             await self._rest(pause)
+            if self._stop_asked.is_set():
+                return None
             pause = min(pause * 2, 30.0)
-        return None
 
     async def _have_certificate(self, instance: Instance) -> bool:
-        """Have one before anything of this node speaks TLS; False when told to stop first."""
+        """Have one before anything of this node speaks TLS; False when there is none by the time of a stop."""
         mine, pause = self._world.credentials, 0.5
-        while mine is not None and not self._stop_asked.is_set():
+        while mine is not None:
             try:
                 lived = (self._data.path / MEMBER).exists()
                 await mine.begin(self._names(instance), lived=lived, elder=self._elder)
@@ -290,10 +292,12 @@ class Agent:
                 log.warning("This node has no certificate yet: %s. Trying again.", str(trouble).rstrip("."))
                 await self._tell_of_my_data()
                 await self._rest(pause)
+                if self._stop_asked.is_set():
+                    return False
                 pause = min(pause * 2, 10.0)
             else:
-                return True
-        return mine is None
+                break
+        return True
 
     async def _tell_of_my_data(self) -> None:
         """The loop may never begin, and the store has to know of my data all the same (decision 56). A directory

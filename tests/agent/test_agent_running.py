@@ -201,6 +201,32 @@ def test_without_data_it_writes_nothing(config: Config) -> None:
     assert not (config.etcd.data_dir / "eco" / "stamp.json").exists()
 
 
+class Crashing(Roll):
+    """When it first hears of its node, that one's disk answers nothing but errors, and a supervisor sends SIGTERM."""
+
+    def __init__(self, group: Group, data: Path) -> None:
+        super().__init__("a", group)
+        self._data = data
+
+    async def hear(self, news: News) -> None:
+        if not self.news:
+            self._data.rename(self._data.with_name("was"))
+            self._data.symlink_to("x" * 300)  # too long a name: unlike a lack of rights, it holds for root, too
+            os.kill(os.getpid(), signal.SIGTERM)
+        await super().hear(news)
+
+
+def test_an_agent_outlives_its_disk(config: Config, instance: Instance) -> None:
+    provider = Crashing(Group((instance,), desired=2), config.etcd.data_dir)
+
+    try:
+        ended: int | OSError = run(dataclasses.replace(config, provider=provider))
+    except OSError as crash:
+        ended = crash
+
+    assert ended == OK
+
+
 def test_a_hostile_memory_is_said_and_not_used(config: Config, capsys: pytest.CaptureFixture[str]) -> None:
     (config.etcd.data_dir / "eco").mkdir(parents=True)
     (config.etcd.data_dir / "eco" / "group.json").write_bytes(b'{"instances": [{"name": "a", "address": 7}]}')
@@ -265,6 +291,50 @@ def test_what_the_configuration_warns_of_is_logged_first(config: Config, capsys:
     assert lines(capsys)[0] == "this is odd"
 
 
+# ------------------------------------------------------------------ a stop before the loop
+
+
+def last_stored(store: MemoryStore) -> int:
+    """The last entry that a snapshot holds; 0 without any."""
+    manifests = (o for key, o in store.objects.items() if "/snapshots/0" in key and key.endswith(".json"))
+    return max((json.loads(manifest)["consistent_index"] for manifest in manifests), default=0)
+
+
+def last_applied(config: Config) -> int:
+    return bolt.read(config.etcd.data_dir / "member" / "snap" / "db").consistent_index
+
+
+class Fatal(Roll):
+    """A provider of which its agent dies as soon as etcd serves."""
+
+    async def hear(self, news: News) -> None:
+        if news.standing is Standing.VOTER:
+            raise ZeroDivisionError
+
+
+def leave_an_etcd(config: Config, group: Group) -> MemoryStore:
+    """Have an etcd serve without an agent; gives its store, which has no snapshot."""
+    store = MemoryStore()
+    with pytest.raises(ZeroDivisionError):
+        run(dataclasses.replace(config, provider=Fatal("a", group), store=store))
+    for key in [key for key in store.objects if "/snapshots/" in key]:
+        del store.objects[key]
+    return store
+
+
+@pytest.mark.parametrize("auto_tls", [False, True])
+def test_who_is_told_to_stop_while_it_starts_takes_the_final_snapshot(
+    config: Config, instance: Instance, *, auto_tls: bool
+) -> None:
+    etcd = dataclasses.replace(config.etcd, peer_transport_security=PeerTransportSecurity(auto_tls=auto_tls))
+    config, group = dataclasses.replace(config, etcd=etcd), Group((instance,), desired=1)
+    store = leave_an_etcd(config, group)
+
+    assert run(dataclasses.replace(config, provider=Roll("a", group), store=store), told=(signal.SIGTERM,)) == OK
+
+    assert last_stored(store) == last_applied(config)
+
+
 # ------------------------------------------------------------------ the end of a group
 
 
@@ -283,8 +353,7 @@ class Emptied(Roll):
             (me,) = self.group.instances
             self.group = replace(self.group, instances=(replace(me, presence=Presence.LEAVING),), desired=0)
         if news.standing is Standing.LEFT:
-            snapshots = (o for key, o in self._store.objects.items() if "/snapshots/0" in key and key.endswith(".json"))
-            self.stored = max(json.loads(manifest)["consistent_index"] for manifest in snapshots)
+            self.stored = last_stored(self._store)
             os.kill(os.getpid(), signal.SIGTERM)
 
 
@@ -295,7 +364,7 @@ def test_the_last_instance_of_a_group_is_given_up_when_its_data_is_stored(config
     assert run(dataclasses.replace(config, provider=group, store=store)) == OK
 
     assert [news.standing for news in group.news][-1] is Standing.LEFT
-    assert group.stored == bolt.read(config.etcd.data_dir / "member" / "snap" / "db").consistent_index
+    assert group.stored == last_applied(config)
 
 
 class Impatient(Emptied):
@@ -318,7 +387,29 @@ def test_a_provider_hears_of_an_instance_whose_last_snapshot_cannot_be_stored_ye
 
     assert run(dataclasses.replace(config, provider=group, store=store)) == OK
 
-    assert group.stored == bolt.read(config.etcd.data_dir / "member" / "snap" / "db").consistent_index
+    assert group.stored == last_applied(config)
+
+
+class Abrupt(Emptied):
+    """It sends SIGTERM as soon as etcd has stopped, and the store is away until a second after that."""
+
+    async def hear(self, news: News) -> None:
+        await super().hear(news)
+        if news.standing is Standing.VOTER:
+            self._store.down = "maintenance"
+        elif self.group.desired == 0:
+            os.kill(os.getpid(), signal.SIGTERM)
+            asyncio.get_running_loop().call_later(1.0, setattr, self._store, "down", "")
+
+
+def test_who_stops_for_good_and_is_told_to_stop_outlasts_a_short_outage_of_the_store(
+    config: Config, instance: Instance
+) -> None:
+    store = MemoryStore()
+
+    assert run(dataclasses.replace(config, provider=Abrupt(Group((instance,), desired=1), store), store=store)) == OK
+
+    assert last_stored(store) == last_applied(config)
 
 
 # ------------------------------------------------------------------ assembly

@@ -2949,4 +2949,33 @@ FOUND = (
         "tests/sim/test_final_snapshots.py"
         "::test_who_stops_for_good_stores_its_data_although_the_provider_has_fallen_silent_since",
     ),
+    mutant(
+        "found: real wiring: who is told to stop does not ask for its address",
+        "eco/agent/running.py",
+        "while True:",
+        "while not self._stop_asked.is_set():",
+        "tests/agent/test_agent_running.py::test_who_is_told_to_stop_while_it_starts_takes_the_final_snapshot",
+    ),
+    mutant(
+        "found: real wiring: who is told to stop does not read its certificate",
+        "eco/agent/running.py",
+        "while mine is not None:\n",
+        "while mine is not None:\n            if self._stop_asked.is_set():\n                return False\n",
+        "tests/agent/test_agent_running.py::test_who_is_told_to_stop_while_it_starts_takes_the_final_snapshot",
+    ),
+    mutant(
+        "found: real wiring: the final snapshot is not insisted on",
+        "eco/agent/running.py",
+        "self._final_patience / 2",
+        "0.0",
+        "tests/agent/test_agent_running.py"
+        "::test_who_stops_for_good_and_is_told_to_stop_outlasts_a_short_outage_of_the_store",
+    ),
+    mutant(
+        "found: real wiring: a dead disk ends the agent",
+        "eco/agent/assembly.py",
+        "with explained(etcd.data_dir):",
+        "if True:",
+        "tests/agent/test_agent_running.py::test_an_agent_outlives_its_disk",
+    ),
 )
