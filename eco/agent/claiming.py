@@ -43,7 +43,7 @@ if TYPE_CHECKING:
     from pathlib import Path
 
     from eco.agent.world import World
-    from eco.core.model import Disk, Observation
+    from eco.core.model import Charter, Disk, Observation
     from eco.core.steps import Burn, Forfeit, Found, Freeze, Lend, Release, Restore, Swap
 
 log = logging.getLogger(__name__)
@@ -217,21 +217,28 @@ class Claiming(Struct, frozen=True):
 
 
 def numbered(o: Observation) -> Stamp:
-    """My stamp, with the generation of data that has lost its own: once set aside, nothing else tells."""
-    view, stamp = view_of(o), seen.disk(o).stamp
-    charter = view.my_charter
-    if stamp.generation or charter is None:
-        return stamp
-    return replace(stamp, generation=charter.number, token=charter.token, registry_id=view.my_registry)
+    """My stamp, for data that a join sets aside. Where disks were set back, what has lost its own may be of the history
+    that was given up, and must not outrank what serves: it goes by the first charter of its cluster id."""
+    view = view_of(o)
+    mine, charters = view.my_charter, view.registry.charters if view.registry is not None else ()
+    return _under(next((c for c in charters if mine is not None and c.cluster_id == mine.cluster_id), None), o)
 
 
 def _completed(o: Observation) -> Stamp:
-    """The same, and whose that data is by the records."""
-    disk, stamp = seen.disk(o), numbered(o)
-    voter = view_of(o).recorded.get(disk.member_id)
+    """My stamp, with what the records know of data that has lost its own."""
+    view, disk = view_of(o), seen.disk(o)
+    stamp, voter = _under(view.my_charter, o), view.recorded.get(disk.member_id)
     if disk.stamped or not stamp.generation or voter is None or not voter.incarnation:
         return stamp
     return replace(stamp, name=voter.name, incarnation=voter.incarnation)
+
+
+def _under(charter: Charter | None, o: Observation) -> Stamp:
+    """My stamp, with this generation where it names none: once the data is set aside, nothing else tells."""
+    stamp = seen.disk(o).stamp
+    if stamp.generation or charter is None:
+        return stamp
+    return replace(stamp, generation=charter.number, token=charter.token, registry_id=view_of(o).my_registry)
 
 
 def _side(step: Restore, disk: Disk, o: Observation, drawn: Callable[[], str]) -> Side:

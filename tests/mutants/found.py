@@ -2978,4 +2978,12 @@ FOUND = (
         "if True:",
         "tests/agent/test_agent_running.py::test_an_agent_outlives_its_disk",
     ),
+    mutant(
+        "found: what was given up is set aside under the newest generation",
+        "eco/agent/claiming.py",
+        "(c for c in charters if mine",
+        "(c for c in reversed(charters) if mine",
+        "tests/sim/test_set_back.py"
+        "::test_what_was_given_up_and_has_lost_its_stamp_outranks_nothing_once_it_is_set_aside",
+    ),
 )

@@ -8,8 +8,9 @@ from typing import TYPE_CHECKING
 
 import pytest
 
+from eco.core.model import MEMBER
 from eco.sim.stage import Stage, healthy
-from tests.sim.stories import AVAILABLE, WELL, followers, founded, generations, leader, told, wipe
+from tests.sim.stories import AVAILABLE, WELL, followers, founded, generations, leader, leave_only, told, wipe
 
 if TYPE_CHECKING:
     from eco.sim.disk import Volume
@@ -146,3 +147,29 @@ def test_a_snapshot_of_a_later_term_tells_of_a_setback_that_writes_have_covered_
         await stage.until(founded(2), WELL, "registered anew")
 
     told("abc", story, snapshots_every=OFTEN)
+
+
+def test_what_was_given_up_and_has_lost_its_stamp_outranks_nothing_once_it_is_set_aside() -> None:
+    """It is damaged, so that no leader's agent goes by how far it reaches."""
+
+    async def story(stage: Stage) -> None:
+        before = await power_cycled(stage)
+        for _ in range(4):
+            await stage.for_seconds(20)
+            leader(stage).kill_etcd()
+            await stage.until(healthy("abc"), WELL, "well")
+        abandoned = (await power_cycled(stage, before))["c"].files
+        assert abandoned is not None
+        await stage.until(founded(2), WELL, "registered anew")
+        late = stage.machines["c"]
+        late.lose_power()
+        late.volume.stamp, late.volume.files = None, replace(abandoned, damage="a checksum is wrong")
+        late.power_on()
+        await stage.until(healthy("abc"), WELL, "joined anew")
+
+        await leave_only(stage, "c")
+        await stage.until(healthy("c"), WELL, "recovered")
+
+        assert stage.judge.charters[3].source == MEMBER
+
+    told("abc", story)
