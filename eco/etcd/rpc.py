@@ -94,8 +94,10 @@ class _Connection:
         self.channel = channel
         self.token = token
         """What is shown there. Members take different ones while they go over to other keys for them, one by one."""
+        self.calls = 0
+        """Under way: to close it would cancel whoever awaits them, however late they are after a standstill."""
         self.used = 0.0
-        """Until when its calls may last: to close it before that would cancel whoever awaits them."""
+        """When the last one ended."""
         self.kv = stubs.KVStub(channel)
         self.cluster = stubs.ClusterStub(channel)
         self.maintenance = stubs.MaintenanceStub(channel)
@@ -130,11 +132,19 @@ class Wire:
         await self._close_unused()
         to = url, self._tls()
         connection = self._open.get(to) or self._dialled(*to)
-        connection.used = max(connection.used, time.monotonic() + timeout)
         message = getattr(messages, request)(**fields)
-        if token:
-            return await self._sent(_Connection(connection.channel, token), method, message, url, timeout)
-        end = time.monotonic() + timeout
+        connection.calls += 1
+        try:
+            if token:
+                return await self._sent(_Connection(connection.channel, token), method, message, url, timeout)
+            return await self._admitted(connection, method, message, url, timeout)
+        finally:
+            connection.calls -= 1
+            connection.used = time.monotonic()
+
+    async def _admitted(self, connection: _Connection, method: str, message: Any, url: str, seconds: float) -> Any:
+        """Send it, and log in where that is asked for."""
+        end = time.monotonic() + seconds
         for _ in range(2):  # with the newest token, and then with one of its own
             shown = connection.token
             try:
@@ -231,7 +241,7 @@ class Wire:
         log-in, which tries every connection."""
         if not self._entering.locked():
             oldest = time.monotonic() - self._idle
-            await self._close([to for to, connection in self._open.items() if connection.used < oldest])
+            await self._close([to for to, one in self._open.items() if not one.calls and one.used < oldest])
 
     async def _close(self, ends: list[tuple[str, Tls | None]]) -> None:
         for connection in [self._open.pop(to) for to in ends]:

@@ -117,6 +117,7 @@ class Service:
 
     def _answer(self, operation: str, expected: tuple[str, ...], request: dict[str, object]) -> dict[str, Any]:
         from botocore.exceptions import BotoCoreError, ClientError, NoCredentialsError  # noqa: PLC0415 - who asks pays
+        from botocore.parsers import ResponseParserError  # noqa: PLC0415
 
         try:
             answer: dict[str, Any] = getattr(self._connected(), operation)(**request)
@@ -133,7 +134,8 @@ class Service:
         except NoCredentialsError as fault:
             self._client = None  # it would never look for them again
             raise Unavailable(f"this node has no credentials for {self._where}: give its instance a role") from fault
-        except (BotoCoreError, ValueError) as fault:
+        except (BotoCoreError, ValueError, ResponseParserError, RuntimeError) as fault:
+            # The last two: a page that is no XML, as a proxy's, and credentials that come expired.
             raise Unavailable(f"{self._where} cannot be asked: {fault}") from fault
         return answer
 

@@ -676,6 +676,22 @@ async def test_connections_that_nobody_uses_are_closed(lone: Server, addresses: 
             connection.close()
 
 
+async def test_a_call_in_which_the_agent_stood_still_is_unavailable_and_not_cancelled(addresses: Addresses) -> None:
+    client = EtcdClient(look=0.5, idle=0.1)
+    at = addresses.fresh()
+    with black_hole(at) as listener:
+        listener.setblocking(False)
+        earlier = asyncio.create_task(client.alarms((at.client_url,)))
+        connection, _ = await asyncio.get_running_loop().sock_accept(listener)
+
+        with connection:
+            time.sleep(0.7)  # noqa: ASYNC251 - as under SIGSTOP, or in a machine that is paused
+            outcomes = [await client.readable((at.client_url,)), *await asyncio.gather(earlier, return_exceptions=True)]
+        await client.close()
+
+    assert [type(outcome) for outcome in outcomes] == [bool, Unavailable]
+
+
 async def test_closing_twice_is_fine(lone: Server) -> None:
     client = EtcdClient()
     await client.close()

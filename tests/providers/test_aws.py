@@ -1,5 +1,6 @@
 from __future__ import annotations
 
+import asyncio
 import json
 import re
 import threading
@@ -343,6 +344,39 @@ async def test_an_api_that_is_away_says_nothing_about_the_group(scene: Scene) ->
     scene.proxy.faults += [Fault("POST", 400, body=throttled)] * 3
     with pytest.raises(Unavailable, match="is asked too much"):
         await provider.look()
+    assert len((await provider.look()).instances) == 3
+
+
+@pytest.mark.parametrize(
+    ("status", "page"),
+    [(503, "upstream connect error"), (403, "<!DOCTYPE html><html><p>Denied<br></html>"), (408, " ")],
+)
+async def test_nor_does_a_proxy_that_answers_in_its_place(scene: Scene, status: int, page: str) -> None:
+    provider, _ = scene.on((await scene.born())[0])
+    scene.proxy.faults += [Fault("POST", status, body=page)] * 3
+    (outcome,) = await asyncio.gather(provider.look(), return_exceptions=True)
+    assert isinstance(outcome, Unavailable)
+    assert "cannot be asked" in str(outcome)
+    scene.proxy.faults.clear()
+    assert len((await provider.look()).instances) == 3
+
+
+async def test_nor_do_credentials_that_come_expired(
+    scene: Scene, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    provider, _ = scene.on((await scene.born())[0])
+    keys, config = tmp_path / "keys", tmp_path / "config"
+    given = {"Version": 1, "AccessKeyId": "a", "SecretAccessKey": "b", "SessionToken": "c"}
+    keys.write_text(json.dumps({**given, "Expiration": "2001-01-01T00:00:00Z"}))
+    config.write_text(f"[default]\ncredential_process = cat {keys}\n")
+    monkeypatch.setenv("AWS_CONFIG_FILE", str(config))
+    monkeypatch.delenv("AWS_ACCESS_KEY_ID")
+
+    (outcome,) = await asyncio.gather(provider.look(), return_exceptions=True)
+    assert isinstance(outcome, Unavailable)
+    assert "expired" in str(outcome)
+
+    keys.write_text(json.dumps({**given, "Expiration": "2201-01-01T00:00:00Z"}))
     assert len((await provider.look()).instances) == 3
 
 
