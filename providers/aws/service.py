@@ -116,8 +116,7 @@ class Service:
     # ------------------------------------------------------------ in the thread
 
     def _answer(self, operation: str, expected: tuple[str, ...], request: dict[str, object]) -> dict[str, Any]:
-        from botocore.exceptions import BotoCoreError, ClientError, NoCredentialsError  # noqa: PLC0415 - who asks pays
-        from botocore.parsers import ResponseParserError  # noqa: PLC0415
+        from botocore.exceptions import ClientError, NoCredentialsError  # noqa: PLC0415 - who asks pays
 
         try:
             answer: dict[str, Any] = getattr(self._connected(), operation)(**request)
@@ -134,8 +133,8 @@ class Service:
         except NoCredentialsError as fault:
             self._client = None  # it would never look for them again
             raise Unavailable(f"this node has no credentials for {self._where}: give its instance a role") from fault
-        except (BotoCoreError, ValueError, ResponseParserError, RuntimeError) as fault:
-            # The last two: a page that is no XML, as a proxy's, and credentials that come expired.
+        except Exception as fault:
+            # botocore has no one name for all: not for a proxy's page, expired credentials, or a damaged TLS record.
             raise Unavailable(f"{self._where} cannot be asked: {fault}") from fault
         return answer
 

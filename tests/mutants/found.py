@@ -2987,24 +2987,17 @@ FOUND = (
         "::test_what_was_given_up_and_has_lost_its_stamp_outranks_nothing_once_it_is_set_aside",
     ),
     mutant(
-        "found: real adapters: a proxy's page ends the agent",
-        "providers/aws/service.py",
-        "ValueError, ResponseParserError, ",
-        "ValueError, ",
-        "tests/providers/test_aws.py::test_nor_does_a_proxy_that_answers_in_its_place",
-    ),
-    mutant(
-        "found: real adapters: credentials that come expired end the agent",
-        "providers/aws/service.py",
-        ", RuntimeError) as fault",
-        ") as fault",
-        "tests/providers/test_aws.py::test_nor_do_credentials_that_come_expired",
-    ),
-    mutant(
         "found: real adapters: a connection is closed under its call",
         "eco/etcd/rpc.py",
         "not one.calls and one.used < oldest",
         "one.used < oldest",
         "tests/etcd/test_client.py::test_a_call_in_which_the_agent_stood_still_is_unavailable_and_not_cancelled",
+    ),
+    mutant(
+        "found: real adapters: a proxy's page ends the agent",
+        "providers/aws/service.py",
+        "except Exception as fault:",
+        "except (OSError, ValueError, RuntimeError) as fault:",
+        "tests/providers/test_aws.py::test_nor_does_a_proxy_that_answers_in_its_place",
     ),
 )
