@@ -46,10 +46,13 @@ def aloof(view: View) -> str:
 
 def _standing(view: View, memory: Memory) -> Standing:
     leaves = view.presence(view.o.me) is Presence.LEAVING and isinstance(view.o.process, Stopped)
-    spare = view.removed or _outlived(view) or _no_member(view)
-    if leaves and (spare or (_never_held(view) and not _forgotten(view, memory))):
+    if leaves and _is_spare(view, memory):
         return Standing.LEFT
     return Standing.VOTER if view.serving else Standing.UNDER_WAY
+
+
+def _is_spare(view: View, memory: Memory) -> bool:
+    return view.removed or _outlived(view) or _no_member(view) or (_never_held(view) and not _forgotten(view, memory))
 
 
 def _outlived(view: View) -> bool:

@@ -116,7 +116,9 @@ class Service:
     # ------------------------------------------------------------ in the thread
 
     def _answer(self, operation: str, expected: tuple[str, ...], request: dict[str, object]) -> dict[str, Any]:
-        from botocore.exceptions import ClientError, NoCredentialsError  # noqa: PLC0415 - who asks pays
+        from botocore.exceptions import BotoCoreError, ClientError, NoCredentialsError  # noqa: PLC0415 - who asks pays
+        from botocore.parsers import ResponseParserError  # noqa: PLC0415
+        from urllib3.exceptions import HTTPError  # noqa: PLC0415
 
         try:
             answer: dict[str, Any] = getattr(self._connected(), operation)(**request)
@@ -133,8 +135,8 @@ class Service:
         except NoCredentialsError as fault:
             self._client = None  # it would never look for them again
             raise Unavailable(f"this node has no credentials for {self._where}: give its instance a role") from fault
-        except Exception as fault:
-            # botocore has no one name for all: not for a proxy's page, expired credentials, or a damaged TLS record.
+        except (BotoCoreError, ValueError, ResponseParserError, RuntimeError, HTTPError) as fault:
+            # The last three: a proxy's page that is no XML, credentials that come expired, a damaged TLS record.
             raise Unavailable(f"{self._where} cannot be asked: {fault}") from fault
         return answer
 

@@ -2996,8 +2996,8 @@ FOUND = (
     mutant(
         "found: real adapters: a proxy's page ends the agent",
         "providers/aws/service.py",
-        "except Exception as fault:",
-        "except (OSError, ValueError, RuntimeError) as fault:",
+        "ValueError, ResponseParserError, ",
+        "ValueError, ",
         "tests/providers/test_aws.py::test_nor_does_a_proxy_that_answers_in_its_place",
     ),
 )

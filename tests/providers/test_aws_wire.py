@@ -6,11 +6,11 @@ import asyncio
 import os
 import socket
 import ssl
-import subprocess
 from typing import TYPE_CHECKING
 
 from eco.errors import Unavailable
 from providers.aws.service import Service, Where
+from tests.providers.played_api import account
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -27,12 +27,9 @@ def spoil_an_answer(listener: socket.socket, context: ssl.SSLContext) -> None:
 
 
 async def test_a_tls_record_that_is_damaged_inside_an_object(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    key, certificate = str(tmp_path / "key"), str(tmp_path / "ca.crt")
-    words = ["req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-subj", "/CN=s3"]
-    words += ["-addext", "subjectAltName=IP:127.0.0.1", "-keyout", key, "-out", certificate]
-    await asyncio.to_thread(subprocess.run, ["openssl", *words], check=True, capture_output=True)
+    certificate = str(account(tmp_path) / "ca.crt")
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
-    context.load_cert_chain(certificate, key)
+    context.load_cert_chain(certificate, tmp_path / "key")
     for name, value in {"AWS_ACCESS_KEY_ID": "a", "AWS_SECRET_ACCESS_KEY": "b", "no_proxy": "*"}.items():
         monkeypatch.setenv(name, value)
 
