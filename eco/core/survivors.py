@@ -323,7 +323,8 @@ def offered(disk: Disk, work: Work, number: int) -> Disk:
 
 def best(view: View) -> DataSet | Snapshot | None:
     """The data to begin from: the longest log of the newest generation there is, or a snapshot that reaches further; or
-    the snapshot that a person has ordered."""
+    the snapshot that a person has ordered. Equal logs go by nothing that can change, such as who leaves: two
+    holders with different copies of the store would each found, if they disagreed."""
     good = _good(view)
     logs = sorted(data_sets(view), key=lambda s: ([-each for each in _last(s)], s.damage != "", s.holder, s.place))
     log = next((s for s in logs if is_preferred(view, s)), logs[0] if logs else None)

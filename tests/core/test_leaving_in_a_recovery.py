@@ -5,10 +5,10 @@ from __future__ import annotations
 from msgspec.structs import replace
 
 from eco.core.decision import Situation
-from eco.core.model import Group, Intent, Presence, Report, Snapshot
+from eco.core.model import Group, Holding, Intent, Presence, Report, Snapshot
 from eco.core.sight import Known
 from eco.core.steps import Restore, Step, Stop
-from tests.core.scenes import NOW, POLICY, mine, nothing, scene, settled
+from tests.core.scenes import NOW, POLICY, founding, mine, nothing, says, scene, settled, voter
 
 SNAP = Snapshot("at70", 70, 1, generation=1, consistent_index=70, term=2, raw_sha256="x")
 
@@ -38,6 +38,17 @@ def test_who_leaves_founds_from_a_snapshot_only_where_nobody_else_can() -> None:
 
     assert "b founds generation 2" in beside_one_that_stays.because
     assert isinstance(alone, Restore)
+
+
+def test_of_equal_logs_the_first_by_name_founds_although_it_leaves() -> None:
+    """Two that have different copies of the store must agree on it, and who leaves is not seen by all at once."""
+    peers = {"b": says("b", Holding.HOLDING, frozen=2), "c": None, "d": None}
+    o = scene(mine(pledge=2), peers, charters=(founding(1, tuple(map(voter, "abcd"))),), gone=("c", "d"))
+    assert isinstance(o.group, Known)
+
+    decision = settled(replace(o, group=Known(_leaving(o.group.value)), intent=Intent(leaving_since=NOW - 1)))
+
+    assert isinstance(decision.step, Restore)
 
 
 def test_it_does_not_stay_for_ever_once_it_is_told_to_stop() -> None:

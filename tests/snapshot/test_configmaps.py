@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import asyncio
-import subprocess
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -14,6 +13,7 @@ from eco.registry.records import Secret, key
 from eco.testing import Place, StoreConformance
 from eco.tls.authority import Authority
 from snapshot.kubernetes import ConfigMaps
+from tests.providers import played_api
 from tests.providers.played_api import PlayedServer
 from tests.snapshot.small_objects import SmallObjects
 
@@ -23,11 +23,7 @@ if TYPE_CHECKING:
 
 @pytest.fixture(scope="module")
 def account(tmp_path_factory: pytest.TempPathFactory) -> Path:
-    place = tmp_path_factory.mktemp("account")
-    words = ["req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-subj", "/CN=api"]
-    words += ["-addext", "subjectAltName=IP:127.0.0.1", "-keyout", str(place / "key"), "-out", str(place / "ca.crt")]
-    subprocess.run(["openssl", *words], check=True, capture_output=True)
-    (place / "token").write_text("token")
+    place = played_api.account(tmp_path_factory.mktemp("account"))
     (place / "namespace").write_text("here")
     return place
 

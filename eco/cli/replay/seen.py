@@ -30,6 +30,7 @@ def parts(o: Observation) -> tuple[str, ...]:
     peers = (f"{name} {_peer(report)}" for name, report in sorted(o.peers.items()))
     told = (_etcd(o.process, o.mine), _disk(o.disk), _group(o.group), *peers, _registry(o.registry))
     asked = (
+        "dismissed with the whole group" if o.intent.dismissed else "",
         "asked to stop" if o.intent.stopping_since is not None else "",
         "asked to leave" if o.intent.leaving_since is not None else "",
         "paused" if o.intent.paused else "",
