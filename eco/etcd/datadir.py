@@ -106,13 +106,15 @@ class EtcdDirectory:
         self._sweep()
 
     def _sweep(self) -> None:
-        """Remove what a discarding that was cut short has left; an agent begins without it, too."""
+        """Finish what was cut short: a pledge's way to the disk, a discarding. An agent begins without that, too."""
         try:
             stamp = self._stamp()
             if stamp is not None:
+                if stamp.pledge is not None:
+                    self._durable.sync("open.pledge", self._eco)
                 self._clear("open.clear", stamp)
         except (Corrupt, Unavailable) as trouble:
-            _logger.warning("What is left in %s is not removed: %s", self._next, trouble)
+            _logger.warning("What was left unfinished in %s stays so: %s", self._eco, trouble)
 
     def close(self) -> None:
         """Let the directory go; idempotent."""

@@ -37,7 +37,7 @@ class Durable:
                 return
             self._on_effect(f"{label}.make")
             directory.mkdir(mode=_DIRECTORY)
-            self._sync(label, directory.parent)
+            self.sync(label, directory.parent)
 
     def replace(self, label: str, path: Path, content: bytes) -> None:
         """Give a file this content, whether it is there or not."""
@@ -47,22 +47,22 @@ class Durable:
             _write(fresh, content)
             self._on_effect(f"{label}.rename")
             fresh.replace(path)
-            self._sync(label, path.parent)
+            self.sync(label, path.parent)
 
     def rename(self, label: str, old: Path, new: Path) -> None:
         """Move a file or directory to a place where there is none."""
         with explained(old):
             self._on_effect(f"{label}.rename")
             old.rename(new)
-            self._sync(label, new.parent)
-            self._sync(label, old.parent)
+            self.sync(label, new.parent)
+            self.sync(label, old.parent)
 
     def remove(self, label: str, path: Path) -> None:
         """Remove a file; one that is not there is fine."""
         with explained(path):
             self._on_effect(f"{label}.remove")
             path.unlink(missing_ok=True)
-            self._sync(label, path.parent)
+            self.sync(label, path.parent)
 
     def clear(self, label: str, directory: Path) -> None:
         """Have an empty directory there, whatever was there."""
@@ -71,7 +71,7 @@ class Durable:
             if directory.exists():
                 shutil.rmtree(directory)
             directory.mkdir(mode=_DIRECTORY, parents=True)
-            self._sync(label, directory.parent)
+            self.sync(label, directory.parent)
 
     def settle(self, label: str, directory: Path) -> None:
         """Have everything below a directory on the disk, whoever wrote it."""
@@ -90,11 +90,13 @@ class Durable:
                 return
             self._on_effect(f"{label}.remove")
             shutil.rmtree(directory)
-            self._sync(label, directory.parent)
+            self.sync(label, directory.parent)
 
-    def _sync(self, label: str, directory: Path) -> None:
-        self._on_effect(f"{label}.sync")
-        _sync(directory)
+    def sync(self, label: str, directory: Path) -> None:
+        """Have the names in a directory on the disk, whoever gave them."""
+        with explained(directory):
+            self._on_effect(f"{label}.sync")
+            _sync(directory)
 
 
 @contextmanager

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING
 import pytest
 from msgspec.structs import replace
 
-from eco.core.model import Data, Disk, Join, Stamp
+from eco.core.model import Data, Disk, Join, Pledge, Stamp
 from eco.errors import Corrupt, Unavailable
 from eco.etcd.client import EtcdClient
 from eco.etcd.datadir import EtcdDirectory
@@ -340,6 +340,22 @@ def test_a_power_cut_while_stamping_leaves_one_stamp_or_the_other(tmp_path: Path
     assert stamps[0] == MINE
     assert stamps[-1] == NEXT
     assert set(stamps) == {MINE, NEXT}
+
+
+def test_a_pledge_that_a_killed_agent_has_not_synced_is_on_the_disk_before_the_next_one_tells_of_it(
+    tmp_path: Path,
+) -> None:
+    stamped(tmp_path)
+    killed = EtcdDirectory(tmp_path, "a", cut_at(2)[0])
+    with pytest.raises(PowerCut, match=r"freeze\.sync"):
+        killed.stamp("freeze", replace(MINE, pledge=Pledge(4)))
+    effects: list[str] = []
+    directory = EtcdDirectory(tmp_path, "a", effects.append)
+
+    disk = directory.look(running=False)
+    directory.close()
+
+    assert (disk.stamp.pledge, effects) == (Pledge(4), ["open.pledge.sync"])
 
 
 def test_a_power_cut_while_setting_aside_loses_no_data_and_is_made_good(tmp_path: Path) -> None:
