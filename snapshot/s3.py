@@ -329,13 +329,14 @@ class S3Store:
     async def _sweep(self, at: str) -> None:
         """Remove what uploads of dead nodes have left aside and in the folder of `at`, by the bucket's own clock.
 
-        In the rest of the bucket strangers may be at work, for days.
+        In the rest of the bucket strangers may be at work, for days. An upload whose age is not told may be a peer's,
+        and stays: SeaweedFS tells it only since September 2026 (its issue 11301).
         """
         with suppress(EcoError):  # to make room is no part of storing a snapshot
             for folder in (self._at(_ASIDE), f"{at.rpartition('/')[0]}/"):
                 answer = await self._ask("list_multipart_uploads", Prefix=folder)
                 for upload in answer.get("Uploads", ()):
-                    if upload["Initiated"] < _now(answer) - self.stale:
+                    if "Initiated" in upload and upload["Initiated"] < _now(answer) - self.stale:
                         await self._ask("abort_multipart_upload", Key=upload["Key"], UploadId=upload["UploadId"])
             answer = await self._ask("list_objects_v2", Prefix=self._at(_ASIDE))
             for left in answer.get("Contents", ()):

@@ -510,6 +510,16 @@ class TestMotoUnderFaults(S3UnderFaults):
             assert await whole_bucket(place, server) == (left, 1), "the film is still being uploaded"
             await store.close()
 
+    async def test_an_unfinished_upload_whose_age_is_not_told_stays_and_fails_no_other(
+        self, store: Store, place: Place, server: Server, proxy: Proxy
+    ) -> None:
+        await server.ask("create_multipart_upload", Bucket=place.settings["bucket"], Key=".uploads/1")
+        proxy.edit = lambda answer: re.sub(rb"<Initiated>[^<]*</Initiated>", b"", answer)
+
+        assert await store.upload(parts(body("data", PART)), lambda: "k/a")
+
+        assert await whole_bucket(place, server) == ({".conditional", "k/a"}, 1)
+
 
 # ---------------------------------------------------------------- settings
 
