@@ -135,8 +135,9 @@ class Service:
         except NoCredentialsError as fault:
             self._client = None  # it would never look for them again
             raise Unavailable(f"this node has no credentials for {self._where}: give its instance a role") from fault
-        except (BotoCoreError, ValueError, ResponseParserError, RuntimeError, HTTPError) as fault:
-            # The last three: a proxy's page that is no XML, credentials that come expired, a damaged TLS record.
+        except (BotoCoreError, ValueError, ResponseParserError, RuntimeError, HTTPError, OSError) as fault:
+            # The last four: a proxy's page that is no XML, credentials that come expired, a damaged TLS record, a file
+            # with a token that cannot be read.
             raise Unavailable(f"{self._where} cannot be asked: {fault}") from fault
         return answer
 

@@ -144,6 +144,24 @@ async def test_a_pods_service_account_is_enough_for_the_bucket(
     await store.close()
 
 
+async def test_a_token_that_cannot_be_read_is_named_and_awaited(
+    server: Server, monkeypatch: pytest.MonkeyPatch, tmp_path: Path
+) -> None:
+    store = (await place_on(server)).open()
+    for name in ("AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY"):
+        monkeypatch.delenv(name)
+    monkeypatch.setenv("AWS_ROLE_ARN", "arn:aws:iam::123456789012:role/etcd")
+    monkeypatch.setenv("AWS_WEB_IDENTITY_TOKEN_FILE", str(tmp_path / "token"))
+    monkeypatch.setenv("AWS_ENDPOINT_URL_STS", server.endpoint)
+
+    with pytest.raises(Unavailable, match=re.escape(str(tmp_path / "token"))):
+        await store.list("")
+
+    (tmp_path / "token").write_text("made.by.kubernetes")
+    assert await store.list("") == ()
+    await store.close()
+
+
 async def test_every_request_for_data_shows_the_customers_key(place: Place, proxy: Proxy, tmp_path: Path) -> None:
     ours, others = with_key(place, tmp_path).open(), place.open()
     proxy.keyed, big = True, [body(str(number), PART) for number in range(3)]
