@@ -10,9 +10,9 @@ from __future__ import annotations
 
 import base64
 import re
-from typing import ClassVar
+from typing import Any, ClassVar
 
-from eco.errors import Corrupt
+from eco.errors import Corrupt, Unavailable
 from providers.aws.service import Service, Where
 
 DEADLINE = 10.0
@@ -42,7 +42,7 @@ class KmsKey:
 
     async def draw(self) -> tuple[bytes, str, str]:
         """As `eco.ports.KeyService.draw`."""
-        answer = await self._kms.ask("generate_data_key", KeyId=self._key, KeySpec="AES_256", deadline=DEADLINE)
+        answer = await self._ask("generate_data_key", KeySpec="AES_256")
         return answer["Plaintext"], answer["KeyId"], base64.b64encode(answer["CiphertextBlob"]).decode()
 
     async def open(self, wrapped: str) -> bytes:
@@ -51,7 +51,7 @@ class KmsKey:
             blob = base64.b64decode(wrapped, validate=True)
         except ValueError as fault:
             raise Corrupt(f"what the key {self._key} should open is no base64") from fault
-        answer = await self._kms.ask("decrypt", *_NOT_ITS, KeyId=self._key, CiphertextBlob=blob, deadline=DEADLINE)
+        answer = await self._ask("decrypt", *_NOT_ITS, CiphertextBlob=blob)
         if "Error" in answer:
             raise Corrupt(f"it was not wrapped by the key {self._key}")
         plain: bytes = answer["Plaintext"]
@@ -60,3 +60,9 @@ class KmsKey:
     async def close(self) -> None:
         """As `eco.ports.KeyService.close`."""
         await self._kms.close()
+
+    async def _ask(self, operation: str, *expected: str, **request: object) -> dict[str, Any]:
+        answer = await self._kms.ask(operation, *expected, KeyId=self._key, deadline=DEADLINE, **request)
+        if answer.keys().isdisjoint(("Plaintext", "Error")):
+            raise Unavailable(f"what answers for the key {self._key} is not KMS: is a proxy in between?")
+        return answer

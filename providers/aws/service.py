@@ -139,6 +139,8 @@ class Service:
             # The last four: a proxy's page that is no XML, credentials that come expired, a damaged TLS record, a file
             # with a token that cannot be read.
             raise Unavailable(f"{self._where} cannot be asked: {fault}") from fault
+        except KeyError as fault:  # a page that happens to be XML
+            raise Unavailable(f"{self._where} cannot be asked: no {fault} came; is a proxy in between?") from fault
         return answer
 
     def _connected(self) -> Any:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import hashlib
+from contextlib import closing
 from typing import TYPE_CHECKING
 
 import pytest
@@ -108,6 +109,20 @@ async def test_a_key_that_is_turned_off_is_no_damage_and_opens_again_when_it_is_
 
     await server.ask("enable_key", service="kms", KeyId=key.removeprefix("aws:"))
     assert await wrapping.unwrap(named, wrapped) == plain
+
+
+async def test_a_proxys_page_is_no_key_and_no_damage(
+    key: str, server: Server, addresses: Addresses, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    _, named, wrapped = await wrapping.draw(key)
+    address = addresses.fresh()
+    with closing(aws.Proxy(address.host, address.client_port, server)) as proxy:
+        monkeypatch.setenv("AWS_ENDPOINT_URL_KMS", proxy.endpoint)
+        proxy.faults += [aws.Fault("POST", 200, body="<html><body>maintenance</body></html>")] * 2
+
+        for question in (wrapping.draw(key), wrapping.unwrap(named, wrapped)):
+            with pytest.raises(Unavailable, match="is not KMS"):
+                await question
 
 
 async def test_the_doctor_tries_each_key(key: str, server: Server, addresses: Addresses, tmp_path: Path) -> None:

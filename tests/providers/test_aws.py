@@ -349,7 +349,12 @@ async def test_an_api_that_is_away_says_nothing_about_the_group(scene: Scene) ->
 
 @pytest.mark.parametrize(
     ("status", "page"),
-    [(503, "upstream connect error"), (403, "<!DOCTYPE html><html><p>Denied<br></html>"), (408, " ")],
+    [
+        (503, "upstream connect error"),
+        (403, "<!DOCTYPE html><html><p>Denied<br></html>"),
+        (408, " "),
+        (200, "<html><body>maintenance</body></html>"),
+    ],
 )
 async def test_nor_does_a_proxy_that_answers_in_its_place(scene: Scene, status: int, page: str) -> None:
     provider, _ = scene.on((await scene.born())[0])
