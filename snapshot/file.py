@@ -224,12 +224,30 @@ def _create(root: Path, key: str, data: bytes) -> bool:
 
 
 def _publish(root: Path, key: str, temporary: Path) -> bool:
-    path = root / key
-    _make(path.parent)
+    path = _placed(root, key, temporary)
     is_ours = _link(temporary, path)
     # Synced by the losers, too: what they obey from here on must survive a power cut.
     _sync(path.parent)
     return is_ours
+
+
+def _placed(root: Path, key: str, temporary: Path) -> Path:
+    """Make the way to the key. Inside a cluster's folder, what root makes is given to whoever owns the directory that
+    it lies in: one record that a person wrote with sudo would else keep every agent from the registry."""
+    path = root / key
+    _make(path.parent)
+    if "/" in key and os.geteuid() == 0:
+        for directory in reversed(path.parents[: key.count("/") - 1]):
+            _give(directory, directory.parent)
+        _give(temporary, path.parent)
+    return path
+
+
+def _give(path: Path, directory: Path) -> None:
+    owner = directory.stat()
+    if owner.st_uid and not path.lstat().st_uid:
+        with contextlib.suppress(PermissionError):  # root of a container, which may write here and no more
+            os.chown(path, owner.st_uid, owner.st_gid, follow_symlinks=False)
 
 
 def _link(temporary: Path, path: Path) -> bool:
@@ -280,9 +298,8 @@ def _files(directory: Path | str) -> Iterator[str]:
 
 
 def _replace(root: Path, key: str, data: bytes) -> None:
-    path = root / key
-    _make(path.parent)
     with _written(root, data) as temporary:
+        path = _placed(root, key, temporary)
         temporary.replace(path)
     _sync(path.parent)
 

@@ -7,6 +7,7 @@ import os
 import signal
 import subprocess
 import sys
+import tempfile
 import threading
 import time
 from pathlib import Path
@@ -22,7 +23,7 @@ from snapshot.file import ABANDONED, LANES, PART, FileStore, _doubt, _in_words, 
 from tests.small_disks import mounted, needs_mount, small_disk
 
 if TYPE_CHECKING:
-    from collections.abc import AsyncIterator, Callable
+    from collections.abc import AsyncIterator, Callable, Iterator
 
     from eco.ports import Store
 
@@ -510,3 +511,38 @@ async def test_what_no_key_leads_through_is_not_looked_at(root: Path, name: str)
     (root / "etcd" / name).symlink_to(name)
 
     assert await store.list("etcd/") == ("etcd/cluster.json",)
+
+
+@contextlib.contextmanager
+def as_agent() -> Iterator[None]:
+    os.seteuid(65534)
+    try:
+        yield
+    finally:
+        os.seteuid(0)
+
+
+@pytest.mark.skipif(os.geteuid() != 0, reason="being two users needs root")
+async def test_what_a_person_writes_as_root_the_agents_can_read() -> None:
+    with as_agent():
+        share = tempfile.TemporaryDirectory()  # those of pytest are closed to others
+        agents, persons = FileStore(Path(share.name)), FileStore(Path(share.name))
+        assert await agents.create("etcd/tls/1.json", b"first")
+
+    with share:
+        assert await persons.create("etcd/orders/2/1.json", b"order")
+        await persons.replace("etcd/tls/1.json", b"amended")
+
+        with as_agent():
+            assert [await agents.read(key) for key in await agents.list("etcd/")] == [b"order", b"amended"]
+            assert await agents.create("etcd/orders/2/2.json", b"another")
+
+
+@pytest.mark.skipif(os.geteuid() != 0, reason="being two users needs root")
+def test_who_owns_only_the_share_is_given_nothing_of_agents_that_are_root(root: Path) -> None:
+    root.mkdir()
+    os.chown(root, 65534, 65534)
+
+    assert asyncio.run(FileStore(root).create("etcd/secrets/login.json", b"secret"))
+
+    assert {path.stat().st_uid for path in root.rglob("*")} == {0}
