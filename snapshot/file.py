@@ -246,7 +246,7 @@ def _placed(root: Path, key: str, temporary: Path) -> Path:
 def _give(path: Path, directory: Path) -> None:
     owner = directory.stat()
     if owner.st_uid and not path.lstat().st_uid:
-        with contextlib.suppress(PermissionError):  # root of a container, which may write here and no more
+        with contextlib.suppress(OSError):  # root of a container may only write here; some shares know no owners
             os.chown(path, owner.st_uid, owner.st_gid, follow_symlinks=False)
 
 
