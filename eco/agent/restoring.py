@@ -21,7 +21,7 @@ import shutil
 from contextlib import suppress
 from dataclasses import dataclass, field
 from functools import partial
-from typing import TYPE_CHECKING, Protocol, TypeAlias
+from typing import TYPE_CHECKING, Protocol, TypeAlias, TypeVar
 
 from msgspec import Struct
 from msgspec.structs import replace
@@ -42,6 +42,8 @@ if TYPE_CHECKING:
 
     Progress: TypeAlias = Callable[[str, float], None]
     """Is told a stage, in a word, and the share of it that is done (0 to 1)."""
+
+T = TypeVar("T")
 
 _logger = logging.getLogger(__name__)
 
@@ -91,13 +93,14 @@ class EtcdTools(Struct, frozen=True):
         from eco.etcd.replay import Applying  # noqa: PLC0415 - see above
 
         applying = Applying(self.election_ms, dict(self.extra))
-        return await extract(member, into, binaries=self.binaries, progress=progress, applying=applying, spare=spare)
+        work = extract(member, into, binaries=self.binaries, progress=progress, applying=applying, spare=spare)
+        return await _or_nothing(work, into)
 
     async def restore(self, db: Path, into: Path, job: Job, *, lossy: bool, progress: Progress) -> restore.Restored:
         """As `Tools.restore`."""
         from eco.etcd.restore import restore  # noqa: PLC0415 - see above
 
-        return await restore(
+        work = restore(
             db,
             into,
             name=job.name,
@@ -109,10 +112,10 @@ class EtcdTools(Struct, frozen=True):
             draft=db.is_relative_to(into.parent),
             progress=progress,
         )
+        return await _or_nothing(work, into)
 
     async def try_out(self, db: Path, into: Path, job: Job) -> None:
         """As `Tools.try_out`."""
-        from eco.etcd.copies import in_thread  # noqa: PLC0415 - see above
         from eco.etcd.extract import start_once  # noqa: PLC0415 - see above
 
         with explained(db):
@@ -121,7 +124,7 @@ class EtcdTools(Struct, frozen=True):
             await self.restore(db, into / "data", job, lossy=False, progress=lambda _stage, _share: None)
             await start_once(into / "data", told, self.binaries)
         finally:
-            await in_thread("clearing", partial(shutil.rmtree, into, ignore_errors=True))
+            await _remove(into)
 
     async def own_database(self, member: Path, whose: Id) -> Path:
         """As `Tools.own_database`."""
@@ -134,6 +137,21 @@ class EtcdTools(Struct, frozen=True):
             if not (whose and told.consistent_index) or bolt.is_foreign(told, whose):
                 raise Corrupt(f"{db} is empty, or not known to be this member's")
         return db
+
+
+async def _or_nothing(work: Awaitable[T], into: Path) -> T:
+    """What fails leaves nothing: it may have filled the disk, and a side directory is given up by writing the stamp."""
+    try:
+        return await work
+    except Unavailable:
+        await _remove(into)
+        raise
+
+
+async def _remove(directory: Path) -> None:
+    from eco.etcd.copies import in_thread  # noqa: PLC0415 - as the tools
+
+    await in_thread("clearing", partial(shutil.rmtree, directory, ignore_errors=True))
 
 
 @dataclass(frozen=True)

@@ -29,6 +29,7 @@ from eco.testing import MemoryStore
 from tests.etcd.servers import Server, founders, serving
 from tests.etcd.stored import Stored, garble, leader_first, rot
 from tests.etcd.test_extract import DEADLY, UNWRITTEN, appended, is_applied, script
+from tests.small_disks import needs_mount, small_disk
 from tests.support import wait_until
 
 if TYPE_CHECKING:
@@ -207,6 +208,39 @@ async def test_a_log_whose_database_is_too_old_or_unreadable_goes_on_from_a_snap
     data.close()
     assert restored is not None
     assert (restored.revision, restored.dropped) == (revision, "")
+
+
+@needs_mount
+async def test_work_that_has_filled_the_disk_leaves_room_for_the_stamp_that_gives_it_up(
+    etcd_binaries: Binaries, addresses: Addresses, tmp_path: Path
+) -> None:
+    """A snapshot that stands in for a database lies there twice. Who cannot give its claim up never joins again."""
+    (server,), client, stored = founders(etcd_binaries.etcd, addresses.several(1), tmp_path), EtcdClient(), Stored()
+    archive = Archive(MemoryStore(), "k")
+    async with serving([server], client):
+        for _ in range(130):
+            await stored.call(server, "KV.Put", "PutRequest", key=b"large", value=bytes(1 << 20))
+        snapshot = await backed_up(server, client, archive)
+        await stored.put(server, "late")
+    await stored.close()
+    lose_all(server.directory / "member" / "snap" / "db")
+    for old in wal.segments(server.wal)[:-1]:
+        old.unlink()
+
+    with small_disk(tmp_path / "disk", "200m"):
+        moved = Server(etcd_binaries.etcd, "a", server.at, tmp_path / "disk" / "a")
+        copying = ["cp", "-a", "--sparse=always", str(server.directory), str(moved.directory)]
+        await asyncio.to_thread(subprocess.run, copying, check=True)
+        data, side = claimed(moved)
+        with closing(data):
+            worker = Restoring(data, archive, EtcdTools(etcd_binaries, 1000), now, lambda: None)
+            await worker.begin(Job(side, moved.directory / "member", "a", server.at.peer_url, spares=(snapshot,)))
+            await wait_until(lambda: not worker.work.busy, 60, "it has failed")
+            assert "is full" in worker.work.failed
+
+            data.discard(replace(data.look(running=False).stamp, side=None))
+
+            assert data.look(running=False).stamp.side is None
 
 
 async def made_ready(server: Server, etcd_binaries: Binaries, archive: Archive, snapshot: Snapshot) -> Restored:
