@@ -198,7 +198,9 @@ class Restoring:
     @property
     def work(self) -> Work:
         """How far it is. A bug in the work is raised here."""
-        if self._task is not None and self._task.done() and not self._task.cancelled():
+        if self._task is not None and self._task.cancelled():  # who has abandoned it may not have waited that long
+            self._work = replace(self._work, busy=False, stage="", fraction=0.0)
+        elif self._task is not None and self._task.done():
             self._task.result()
         return replace(self._work, untried=not self._lenders <= self._in_vain)
 
@@ -210,7 +212,7 @@ class Restoring:
 
     async def begin(self, job: Job) -> None:
         """Do this job, instead of any other; go on when it is the one under way."""
-        if self._work.busy and job == self._job:
+        if self.work.busy and job == self._job:
             return
         await self._clear(job.side.number, job.side.source)
         self._job, self._task = job, asyncio.create_task(self._run(job, self._lenders))
@@ -236,7 +238,6 @@ class Restoring:
             if not self._task.cancelling():  # again would cut short what it cleans up
                 self._task.cancel()
             await asyncio.wait((self._task,))
-            self._work = replace(self._work, busy=False, stage="", fraction=0.0)
 
     def fail(self, number: int, source: str, trouble: Unavailable | Refused) -> None:
         """Note that this could not be made ready, or not even begun: another node may, and I try again later."""

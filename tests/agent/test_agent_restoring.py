@@ -76,6 +76,23 @@ async def test_what_is_abandoned_is_over_and_can_be_begun_again(site: Site) -> N
     assert (await idle(a)).stage == "ready"
 
 
+async def test_what_is_abandoned_is_over_although_nobody_has_awaited_that(site: Site) -> None:
+    """A step has half a minute, and a thread that flushes a database may take longer to come back."""
+    a = await frozen(site)
+    a.tools.pause = asyncio.Event()
+    await a.restoring.begin(job(a))
+    await wait_until(lambda: a.tools.extracted, 5, "it extracts")
+
+    with pytest.raises(TimeoutError):
+        async with asyncio.timeout(0):
+            await a.restoring.end()
+
+    await wait_until(lambda: not a.restoring.work.busy, 5, "it is over")
+    a.tools.pause.set()
+    await a.restoring.begin(job(a))
+    assert (await idle(a)).stage == "ready"
+
+
 @pytest.mark.parametrize("trouble", [Unavailable("the disk is full"), Refused("access denied")])
 async def test_what_failed_says_why_and_waits_longer_each_time(trouble: Exception, site: Site) -> None:
     a = await frozen(site)
