@@ -3,6 +3,8 @@
 A copy is made in a thread, so that the loop goes on, and gives up when the disk stands still. Holes,
 and what was preallocated and never written (most of the newest segment of a log), are not written.
 What is copied is only ever opened for reading.
+
+Only the last way tells what is wrong with a disk: ZFS refuses the others, with EAGAIN, for what was just written.
 """
 
 from __future__ import annotations
@@ -14,6 +16,7 @@ import fcntl
 import os
 import sys
 import threading
+from contextlib import suppress
 from typing import TYPE_CHECKING, BinaryIO, TypeVar
 
 from eco.errors import Unavailable
@@ -34,7 +37,6 @@ LONG = 300.0
 _FICLONE = 0x40049409
 _BLOCK = 8 << 20
 _PAUSE = 0.05
-_CANNOT = {errno.EXDEV, errno.EINVAL, errno.ENOSYS, errno.EOPNOTSUPP, errno.ENOTTY, errno.EPERM}
 
 
 async def in_thread(what: str, function: Callable[..., T], *arguments: object, seconds: float = LONG) -> T:
@@ -137,9 +139,7 @@ def _shared(source: Path, target: Path) -> bool:
     with source.open("rb") as old, _made(target) as new:
         try:
             fcntl.ioctl(new.fileno(), _FICLONE, old.fileno())
-        except OSError as fault:
-            if fault.errno not in _CANNOT:
-                raise
+        except OSError:
             target.unlink()
             return False
     return True
@@ -163,9 +163,6 @@ def _extents(file: int, size: int) -> Iterator[tuple[int, int]]:
 def _moved(old: int, new: int, at: int, count: int) -> int:
     """Copy up to `count` bytes at an offset; gives how many."""
     if hasattr(os, "copy_file_range"):
-        try:
+        with suppress(OSError):
             return os.copy_file_range(old, new, count, at, at)
-        except OSError as fault:
-            if fault.errno not in _CANNOT:
-                raise
     return os.pwrite(new, os.pread(old, count, at), at)

@@ -24,8 +24,9 @@ from pathlib import Path
 
 SUPPORTED = Path("/proc/sys/kernel/seccomp/actions_avail")
 SECCOMP, FSYNC, FDATASYNC = {"x86_64": (317, 74, 75), "aarch64": (277, 82, 83)}.get(platform.machine(), (0, 0, 0))
+IOCTL, COPY_FILE_RANGE = {"x86_64": (16, 326), "aarch64": (29, 285)}.get(platform.machine(), (0, 0))
 NO_NEW_PRIVS, SET_FILTER, NEW_LISTENER = 38, 1, 1 << 3
-ALLOW, ASK = 0x7FFF0000, 0x7FC00000
+ALLOW, ASK, REFUSE = 0x7FFF0000, 0x7FC00000, 0x00050000
 LOAD, IF_EQUAL, RETURN = 0x20, 0x15, 0x06
 RECEIVE, SEND = 0xC0502100, 0xC0182101
 QUESTION, ANSWER = struct.Struct("=QII64x"), struct.Struct("=QqiI")
@@ -60,11 +61,12 @@ def run(etcd: str, ward: str, *arguments: str) -> None:
     os.execv(etcd, [etcd, *arguments])  # noqa: S606
 
 
-def hold_back(*calls: int) -> int:
-    """Have the kernel ask about these calls of this process from now on; the descriptor on which it asks."""
+def hold_back(*calls: int, error: int = 0) -> int:
+    """Have the kernel ask about these calls of this thread, and of what it starts, or refuse them with an `error`; the
+    descriptor on which it asks."""
     jumps = [struct.pack("=HBBI", IF_EQUAL, len(calls) - at, 0, call) for at, call in enumerate(calls)]
     words = [struct.pack("=HBBI", LOAD, 0, 0, 0), *jumps]
-    words += [struct.pack("=HBBI", RETURN, 0, 0, verdict) for verdict in (ALLOW, ASK)]
+    words += [struct.pack("=HBBI", RETURN, 0, 0, verdict) for verdict in (ALLOW, REFUSE | error if error else ASK)]
     code = ctypes.create_string_buffer(b"".join(words))
     program = struct.pack("HxxxxxxP", len(words), ctypes.addressof(code))
     libc = ctypes.CDLL(None, use_errno=True)

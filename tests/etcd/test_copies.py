@@ -1,9 +1,11 @@
 from __future__ import annotations
 
 import asyncio
+import errno
 import os
 import tempfile
 import threading
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import pytest
@@ -12,6 +14,7 @@ from hypothesis import strategies as st
 
 from eco.errors import Unavailable
 from eco.etcd.copies import copy, in_thread
+from tests.e2e import sick_disk
 
 HASTY = settings(max_examples=40, deadline=None, suppress_health_check=[HealthCheck.function_scoped_fixture])
 
@@ -63,6 +66,22 @@ async def test_a_copy_may_cross_filesystems(tmp_path: Path) -> None:
         await copy([(Path(source.name), tmp_path / "target")], lambda _: None)
 
     assert (tmp_path / "target").read_bytes() == content
+
+
+@pytest.mark.skipif(not sick_disk.is_supported(), reason="needs seccomp's user notifications")
+@pytest.mark.parametrize("call", [sick_disk.IOCTL, sick_disk.COPY_FILE_RANGE])
+def test_a_copy_is_made_whyever_a_cheaper_way_is_refused(call: int, tmp_path: Path) -> None:
+    """ZFS says "try again" of what was just written, as a snapshot is at every try (openzfs/zfs 15994, 16958)."""
+    source = sparse(tmp_path / "source", 1 << 16, [(0, b"begin")])
+
+    async def refused() -> None:
+        os.close(sick_disk.hold_back(call, error=errno.EAGAIN))
+        await copy([(source, tmp_path / "target")], lambda _: None)
+
+    with ThreadPoolExecutor(1) as apart:
+        apart.submit(asyncio.run, refused()).result()
+
+    assert (tmp_path / "target").read_bytes() == source.read_bytes()
 
 
 async def test_a_place_that_is_taken_is_not_written_over(tmp_path: Path) -> None:
