@@ -326,8 +326,8 @@ class Restoring:
         if isinstance(job.source, Snapshot):
             size, log = job.source.raw_size or job.source.stored_size, 0
         else:
-            wal = (job.source / "wal").glob("*.wal")
-            size, log = _size(job.source / DATABASE), sum(_size(path) for path in wal)
+            with explained(job.source):
+                size, log = _size(job.source / DATABASE), sum(map(_size, (job.source / "wal").glob("*.wal")))
         needed, free = size + 2 * log + SLACK, self._data.free()
         if free < needed:
             taken = f"to restore {_mib(size)} takes {_mib(needed)}"

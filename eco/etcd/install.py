@@ -23,6 +23,7 @@ from msgspec import Struct
 
 from eco.errors import Corrupt, EcoError, Unavailable
 from eco.etcd.durable import Durable
+from eco.etcd.flags import environment
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Sequence
@@ -183,7 +184,7 @@ def _replace(path: Path, text: str) -> None:
 
 
 def _ask(etcd: Path) -> Version:
-    env = {name: value for name, value in os.environ.items() if not name.startswith("ETCD_")}
+    env = environment(os.environ)
     try:
         told = subprocess.run(  # noqa: S603 - the program we are asked to run
             [etcd, "--version"], capture_output=True, text=True, errors="replace", env=env, timeout=20, check=False

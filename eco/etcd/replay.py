@@ -123,7 +123,9 @@ def _sockets(data: Path) -> Iterator[Path]:
     if len(os.fsencode(data)) <= _LONGEST_PATH:
         yield data
         return
-    with explained(Path(tempfile.gettempdir())), tempfile.TemporaryDirectory(prefix="eco-") as apart:
+    with explained(data):
+        within = Path(tempfile.gettempdir())
+    with explained(within), tempfile.TemporaryDirectory(prefix="eco-", dir=within) as apart:
         yield Path(apart)
 
 

@@ -594,6 +594,25 @@ async def test_a_directory_with_a_long_name_is_no_obstacle(bench: Bench) -> None
     assert extracted.how is How.WHOLE
 
 
+async def test_without_any_temporary_directory_it_is_one_that_is_told(
+    bench: Bench, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """Python counts none that is full."""
+    servers = bench.cluster()
+    async with serving(servers, bench.client):
+        leader = await bench.undecided(servers)
+        deep = bench.home.joinpath(*["quite-a-long-name-of-a-directory"] * 6)
+        deep.mkdir(parents=True)
+
+        with monkeypatch.context() as machine:
+            machine.setattr("tempfile.tempdir", None)
+            machine.setattr("tempfile._candidate_tempdir_list", lambda: ["/nowhere"])
+            with pytest.raises(Unavailable, match="No usable temporary directory"):
+                await extract(
+                    leader.directory / "member", deep / "work", binaries=bench.binaries, progress=lambda *_: None
+                )
+
+
 async def test_progress_is_told_stage_by_stage(bench: Bench) -> None:
     servers = bench.cluster()
     told: list[tuple[str, float]] = []

@@ -151,6 +151,14 @@ def test_a_program_that_is_no_etcd_is_called_none(machine: Path, text: str) -> N
         find(str(program(machine / "home" / "etcd", f"#!/bin/sh\n{text}\n")))
 
 
+def test_an_etcd_for_an_unsupported_processor_tells_its_version(machine: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """It looks for its variable before it reads any argument (server/etcdmain/main.go)."""
+    text = '#!/bin/sh\n[ "$ETCD_UNSUPPORTED_ARCH" = riscv64 ] && echo etcd Version: 3.6.14\n'
+    monkeypatch.setenv("ETCD_UNSUPPORTED_ARCH", "riscv64")
+
+    assert str(find(str(program(machine / "home" / "etcd", text))).version) == "3.6.14"
+
+
 def test_a_program_that_cannot_be_run_is_named(machine: Path) -> None:
     broken = program(machine / "home" / "etcd", "#!/no/such/shell\n")
 
