@@ -134,7 +134,9 @@ def _sentence(fault: OSError, path: Path) -> str:
         case errno.EIO:
             return f"the disk of {path} fails to read or write: look for disk errors in the kernel's log"
         case errno.EACCES | errno.EPERM:
-            return f"{path} is not open to user {os.geteuid()}, as whom I run{_owner(path)}: change its owner or mine"
+            named = Path(str(fault.filename))
+            whose = _owner(named if named.is_absolute() else path)
+            return f"{path} is not open to user {os.geteuid()}, as whom I run{whose}: change its owner or mine"
         case errno.ENOTDIR | errno.EEXIST:
             return f"{path} is not a directory, or something on the way to it is not"
         case _:

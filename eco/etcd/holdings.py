@@ -114,6 +114,7 @@ class Holdings:
             if not segments and not has_lived(self._database):
                 self.forget()
                 return Data.ABSENT, self._found
+            self._check_open()
             files = (*segments, *([self._database] if exists(self._database) else []))
             state = (whole, *map(version, files))
             if not (whole or self._found.log.damage) and self._now() - self._read_at > _TRUSTED:
@@ -144,6 +145,18 @@ class Holdings:
                 if path.is_symlink() and (not exists(path) or (used and is_dir(path) and _is_bare(path))):
                     lacks = f"{path} is a link to {path.readlink()}, where nothing of etcd is"
                     raise Unavailable(f"{lacks}: mount that disk; or remove the link, if it is lost")
+
+    def _check_open(self) -> None:
+        """Raise `Unavailable` for a file that is another user's, as an agent leaves them that root has run once. etcd
+        would crash of it, or rename it as broken (`loadSnap` in snap/snapshotter.go), and sound data be given up."""
+        for path in (self._database, *self._database.parent.glob("*.snap")):
+            with explained(path):
+                try:
+                    path.open("rb").close()
+                except PermissionError:
+                    raise
+                except OSError:  # etcd's to judge
+                    continue
 
     def _judged(self, state: object, log: wal.Log) -> Findings:
         """Hold the log against the database. One that cannot be read is etcd's to judge; but it would take none for an

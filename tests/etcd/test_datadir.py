@@ -21,6 +21,7 @@ from tests.agent.world import write
 from tests.etcd.bbolt import File, inline
 from tests.etcd.servers import Server, founders, serving
 from tests.small_disks import needs_mount, small_disk
+from tests.users import agents_directory, as_agent, needs_two_users
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
@@ -432,7 +433,7 @@ def test_whatever_the_system_refuses_is_a_sentence_and_nothing_is_lost(fault: in
         assert words in said
 
 
-def sentence(act: Callable[[], None]) -> str:
+def sentence(act: Callable[[], object]) -> str:
     """What the disk is said not to do; "" when all went well."""
     try:
         act()
@@ -715,3 +716,22 @@ def test_a_log_that_cannot_be_seen_is_not_taken_for_none(data: EtcdDirectory) ->
 
     with pytest.raises(Unavailable):
         data.look(running=True)
+
+
+@needs_two_users
+@pytest.mark.parametrize("name", ["snap/db", f"snap/{2:016x}-{1:016x}.snap", f"wal/{0:016x}-{0:016x}.wal"])
+def test_a_file_that_an_etcd_of_root_has_left_is_named_and_no_etcd_is_to_judge_it(name: str) -> None:
+    with agents_directory() as path:
+        data, left = EtcdDirectory(path, "a"), path / "member" / name
+        with as_agent():
+            write_log(path / "member" / "wal", "a", "c")
+            write(path / "member" / "snap" / "db", unused())
+            left.touch()
+        os.chown(left, 0, 0)
+        left.chmod(0o600)
+
+        with as_agent():
+            said = sentence(partial(data.look, running=False))
+        data.close()
+
+    assert f"({left} belongs to user 0): change its owner" in said

@@ -21,9 +21,10 @@ from eco.errors import Corrupt, Refused, Unavailable
 from eco.testing import Place, SharedStoreConformance
 from snapshot.file import ABANDONED, LANES, PART, FileStore, _doubt, _in_words, _link
 from tests.small_disks import mounted, needs_mount, small_disk
+from tests.users import as_agent, needs_two_users
 
 if TYPE_CHECKING:
-    from collections.abc import AsyncIterator, Callable, Iterator
+    from collections.abc import AsyncIterator, Callable
 
     from eco.ports import Store
 
@@ -513,16 +514,7 @@ async def test_what_no_key_leads_through_is_not_looked_at(root: Path, name: str)
     assert await store.list("etcd/") == ("etcd/cluster.json",)
 
 
-@contextlib.contextmanager
-def as_agent() -> Iterator[None]:
-    os.seteuid(65534)
-    try:
-        yield
-    finally:
-        os.seteuid(0)
-
-
-@pytest.mark.skipif(os.geteuid() != 0, reason="being two users needs root")
+@needs_two_users
 async def test_what_a_person_writes_as_root_the_agents_can_read() -> None:
     with as_agent():
         share = tempfile.TemporaryDirectory()  # those of pytest are closed to others
@@ -538,7 +530,7 @@ async def test_what_a_person_writes_as_root_the_agents_can_read() -> None:
             assert await agents.create("etcd/orders/2/2.json", b"another")
 
 
-@pytest.mark.skipif(os.geteuid() != 0, reason="being two users needs root")
+@needs_two_users
 def test_who_owns_only_the_share_is_given_nothing_of_agents_that_are_root(root: Path) -> None:
     root.mkdir()
     os.chown(root, 65534, 65534)
