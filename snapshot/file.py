@@ -239,6 +239,7 @@ def _placed(root: Path, key: str, temporary: Path) -> Path:
     if "/" in key and os.geteuid() == 0:
         for directory in reversed(path.parents[: key.count("/") - 1]):
             _give(directory, directory.parent)
+        _give(temporary.parent, root / key.partition("/")[0])
         _give(temporary, path.parent)
     return path
 
@@ -405,5 +406,6 @@ def _sync(directory: Path) -> None:
 
 def _in_words(fault: OSError, what: str) -> EcoError:
     kind, cure = _CURES.get(fault.errno or 0, (Unavailable, ""))
-    said = f"{what}: {fault.strerror or fault}"
+    where = f" at {fault.filename}" if isinstance(fault, PermissionError) and fault.filename else ""
+    said = f"{what}: {fault.strerror or fault}{where}"
     return kind(f"{said}; {cure}" if cure else said)

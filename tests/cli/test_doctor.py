@@ -2,6 +2,7 @@ from __future__ import annotations
 
 import dataclasses
 import json
+import os
 import shutil
 import socket
 import time
@@ -19,6 +20,7 @@ from eco.testing import MemoryStore
 from eco.tls import issuing
 from snapshot.file import FileStore
 from tests.cli.conftest import FakeAgent, configure
+from tests.users import AGENT, needs_two_users
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -118,6 +120,20 @@ async def test_an_empty_store_is_not_taken_for_that_of_a_cluster_that_lived_and_
     assert result.exit_code == 1
     assert "store: it holds nothing of cluster test" in result.stdout
     assert not (tmp_path / "store").exists()
+
+
+@needs_two_users
+async def test_root_leaves_no_directories_in_the_empty_store_of_another_users_agents(
+    eco: Eco, tmp_path: Path, trio: list[FakeAgent]
+) -> None:
+    for place in (tmp_path / "data", tmp_path / "store"):
+        place.mkdir()
+        os.chown(place, AGENT, AGENT)
+
+    result = await eco("doctor", "--config", configure(tmp_path, trio))
+
+    assert not list((tmp_path / "store").iterdir())
+    assert f"sudo -u '#{AGENT}' eco doctor" in result.stdout
 
 
 async def test_etcd_cannot_start_beside_who_has_the_port_of_its_metrics(

@@ -21,7 +21,7 @@ from eco.errors import Corrupt, Refused, Unavailable
 from eco.testing import Place, SharedStoreConformance
 from snapshot.file import ABANDONED, LANES, PART, FileStore, _doubt, _in_words, _link
 from tests.small_disks import mounted, needs_mount, small_disk
-from tests.users import as_agent, needs_two_users
+from tests.users import agents_directory, as_agent, needs_two_users
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Callable
@@ -538,3 +538,24 @@ def test_who_owns_only_the_share_is_given_nothing_of_agents_that_are_root(root: 
     assert asyncio.run(FileStore(root).create("etcd/secrets/login.json", b"secret"))
 
     assert {path.stat().st_uid for path in root.rglob("*")} == {0}
+
+
+@needs_two_users
+async def test_agents_still_write_where_root_was_the_first_to_need_the_temporary_directory() -> None:
+    with agents_directory() as share:
+        with as_agent():
+            (share / "etcd").mkdir()  # as `cp -a old/* .` brings a store back
+
+        assert await FileStore(share).create("etcd/orders/2/1.json", b"order")
+
+        with as_agent():
+            assert await FileStore(share).create("etcd/charters/2.json", b"charter")
+
+
+@needs_two_users
+async def test_what_is_closed_to_the_agents_inside_their_directory_is_named() -> None:
+    with agents_directory() as share:
+        (share / "etcd").mkdir(mode=0o700)
+
+        with as_agent(), pytest.raises(Refused, match=f"Permission denied at {share}/etcd; give"):
+            await FileStore(share).list("etcd/")

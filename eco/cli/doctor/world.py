@@ -76,6 +76,9 @@ async def store(config: Config) -> tuple[Finding, ...]:
             if not held and _has_run(config):
                 says = f"it holds nothing of cluster {config.cluster}, and this node has run as a part of it"
                 return (wrong("store", says, "mount its directory, or correct eco.snapshot: nothing was tried there"),)
+            if not held and isinstance(config.store, Mounted) and (user := _user_instead_of_root(config)):
+                says = "nothing was tried there: the directories that root would make are closed to the agents"
+                return (advice("store", says, f"ask as the data directory's owner: sudo -u '#{user}' eco doctor"),)
             doing = "create"
             first, second = await config.store.create(key, mark), await config.store.create(key, b"")
             doing = "read"
@@ -107,6 +110,14 @@ async def _replace(config: Config, key: str, *, in_use: bool) -> None:
 def _has_run(config: Config) -> bool:
     """Whether an agent has run on the data directory; False where that cannot be told."""
     return os.path.exists(config.etcd.data_dir / "eco" / "stamp.json")  # noqa: PTH110 - pathlib raises where it may not look
+
+
+def _user_instead_of_root(config: Config) -> int:
+    """Whom the agent runs as, by its data directory, where it is root who asks; else 0."""
+    try:
+        return 0 if os.geteuid() else config.etcd.data_dir.stat().st_uid
+    except OSError:
+        return 0
 
 
 async def locked(config: Config) -> tuple[Finding, ...]:
