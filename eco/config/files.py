@@ -24,7 +24,8 @@ def text(path: Path, largest: int = LARGEST) -> str:
         finally:
             os.close(descriptor)
     except OSError as fault:
-        raise bad(path, f"cannot be read: {fault.strerror or fault}") from fault
+        cure = "; give it to the user that eco runs as (chown)" if isinstance(fault, PermissionError) else ""
+        raise bad(path, f"cannot be read: {fault.strerror or fault}{cure}") from fault
     except ValueError as fault:
         raise bad(Path(ascii(str(path))), "is no path that can exist") from fault
     if len(raw) > largest:

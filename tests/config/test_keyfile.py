@@ -10,6 +10,7 @@ import pytest
 
 from eco.config import keyfile
 from eco.errors import ConfigError, Refused
+from tests.users import agents_directory, as_agent, needs_two_users
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -85,3 +86,12 @@ def test_a_configuration_whose_key_is_missing_or_none_is_wrong(desk: Desk, tmp_p
     ]
     (said_of_short,) = desk.problems(desk.with_line(f"encryption: {{old-key-files: {short}}}", "snapshot"))
     assert said_of_short.startswith(f"{at}.old-key-files[0]: {short} — holds no key")
+
+
+@needs_two_users
+def test_an_agent_says_what_to_do_about_a_key_that_root_has_made() -> None:
+    with agents_directory() as place:
+        keyfile.make(place / "key", "2026-03-01")
+
+        with as_agent(), pytest.raises(ConfigError, match="give it to the user that eco runs as"):
+            keyfile.read(place / "key")
