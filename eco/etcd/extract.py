@@ -384,7 +384,8 @@ def _short_of_sent(member: Path, base: Database, extracted: Extracted) -> Extrac
     """The member was offered with what a leader has sent it. Where that could not be used, other data may be better."""
     term, index = max((extracted.last_term, extracted.last_index), (base.term, base.consistent_index))
     read = wal.Log(last_term=term, last_index=index)
-    log, withheld = with_sent(member, read)
+    with explained(member):
+        log, withheld = with_sent(member, read)
     if withheld:
         raise Unavailable(f"the disk does not give a database that a leader has sent to {member}")
     if log == read:

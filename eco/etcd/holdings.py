@@ -123,8 +123,8 @@ class Holdings:
                 self._read = Findings(state, wal.read(directory, whole=whole))
                 self._read_at = self._now()
             if state != self._found.state:
-                self._found = self._judged(state, self._read.log)
-                self._found = self._with_sent(self._found) if whole else self._found
+                found = self._judged(state, self._read.log)
+                self._found = self._with_sent(found) if whole else found
             if is_unbegun(self._found.log, self._database):
                 return Data.ABSENT, Findings()
         return (Data.DAMAGED if self._found.log.damage else Data.PRESENT), self._found
@@ -197,14 +197,19 @@ class Holdings:
 
 
 def sent_to(member: Path) -> list[Path]:
-    """The databases that a leader has sent, and that are not in their place."""
-    return sorted((member / DATABASE).parent.glob(f"*{SENT}"))
+    """The databases that a leader has sent, and that are not in their place. Raises `OSError`, which `glob`, from
+    Python 3.13 on, takes for an empty directory."""
+    directory = (member / DATABASE).parent
+    return sorted(path for path in directory.iterdir() if path.name.endswith(SENT)) if is_dir(directory) else []
 
 
 def with_sent(member: Path, log: wal.Log) -> tuple[wal.Log, bool]:
     """A recovery can use a database that a leader has sent, although the log does not tell of it yet: the log with the
     last entry of either, and whether the disk has kept one of them back. Its first pages tell: all of them take
-    seconds a gigabyte, for which the watchdog leaves a look no time. Whether it is sound shows in the extraction."""
+    seconds a gigabyte, for which the watchdog leaves a look no time. Whether it is sound shows in the extraction.
+
+    Raises `OSError`.
+    """
     lasts, partly = [(log.last_term, log.last_index)], False
     for path in sent_to(member):
         try:

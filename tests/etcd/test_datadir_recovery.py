@@ -26,6 +26,7 @@ from tests.agent.log import write_log
 from tests.agent.world import database
 from tests.etcd.servers import Server, serving, until
 from tests.etcd.stored import Stored
+from tests.etcd.stumbling import stumbling
 from tests.etcd.test_datadir import PowerCut, cut_at, cut_everywhere
 from tests.support import wait_until
 
@@ -344,6 +345,16 @@ def test_a_database_that_could_not_be_read_for_a_moment_is_read_again(
     with monkeypatch.context() as disk:
         disk.setattr(os, "pread", failing(data))
         assert data.look(running=False).last_index == 1
+
+    assert data.look(running=False).last_index == 25
+
+
+def test_a_sent_database_that_could_not_be_listed_for_a_moment_is_found(data: EtcdDirectory) -> None:
+    data.stamp("test", OLD)
+    write_member(data.path, "a1", "c1")
+    (data.path / "member" / "snap" / f"{25:016x}.snap.db").write_bytes(database(25, term=2))
+    with stumbling(0, data.path / "member" / "snap", ("listdir", "scandir")), pytest.raises(Unavailable):
+        data.look(running=False)
 
     assert data.look(running=False).last_index == 25
 

@@ -1,6 +1,7 @@
 from __future__ import annotations
 
 import asyncio
+import itertools
 import mmap
 import shutil
 import subprocess
@@ -24,6 +25,7 @@ from eco.etcd.marks import _mark
 from tests.etcd import workbench
 from tests.etcd.servers import Server, serving, until
 from tests.etcd.stored import SECONDS, Pair, fingerprint, leader_first
+from tests.etcd.stumbling import stumbling
 from tests.etcd.test_wal import fields
 from tests.etcd.workbench import VERSIONS
 from tests.support import wait_until, wait_until_sync
@@ -805,6 +807,17 @@ async def test_no_entry_is_dropped_because_the_disk_is_full_for_a_moment(bench: 
         await bench.extract(member)
 
     assert ended.type is Unavailable
+
+
+async def test_a_listing_that_fails_once_costs_no_more_than_another_try(bench: Bench) -> None:
+    member = await killed(bench, 20, UNWRITTEN)
+    last = wal.read(member / "wal").last_index
+
+    for number in itertools.count():
+        with stumbling(number, member / "snap", ("listdir", "scandir")) as made, suppress(Unavailable):
+            assert (await bench.extract(member)).kept_index == last
+        if len(made) <= number:
+            break
 
 
 async def test_a_database_that_a_leader_sent_counts_though_it_is_not_yet_in_its_place(bench: Bench) -> None:

@@ -1,0 +1,36 @@
+"""A machine on which a call of the file system fails now and then."""
+
+from __future__ import annotations
+
+import errno
+import os
+from contextlib import contextmanager
+from functools import partial
+from typing import TYPE_CHECKING
+
+import pytest
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Iterator
+    from pathlib import Path
+
+
+@contextmanager
+def stumbling(number: int, below: Path, calls: tuple[str, ...] = ("stat", "listdir", "scandir")) -> Iterator[list[str]]:
+    """Of these calls of `os` about what is `below` a path, the one of this number (from 0) finds no memory.
+
+    Gives those that were made.
+    """
+    made: list[str] = []
+
+    def call(real: Callable[..., object], path: object, **how: object) -> object:
+        if str(path).startswith(str(below)):
+            made.append(real.__name__)
+            if len(made) == number + 1:
+                raise OSError(errno.ENOMEM, os.strerror(errno.ENOMEM))
+        return real(path, **how)
+
+    with pytest.MonkeyPatch.context() as machine:
+        for name in calls:
+            machine.setattr(os, name, partial(call, getattr(os, name)))
+        yield made
