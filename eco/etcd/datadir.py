@@ -213,7 +213,8 @@ class EtcdDirectory:
         but a copy of the stamp is left over. What is known to hold nothing is removed instead: a learner that its
         leader cannot reach leaves 64 MB of it every half a minute.
         """
-        self._move_aside(label, why)
+        with explained(self._member):
+            self._move_aside(label, why)
         self.stamp(f"{label}.stamp", then)
         self._clear(f"{label}.clear", then)
 
@@ -297,9 +298,9 @@ class EtcdDirectory:
         return wal.read(self._member / "wal", whole=False).cluster_id == cluster_id
 
     def _move_aside(self, label: str, why: str) -> None:
+        """Raises `OSError`, too."""
         self._check_same()
-        with explained(self._member):
-            there = exists(self._member)
+        there = exists(self._member)
         if there and self._holdings.is_void():
             self._durable.remove_tree(f"{label}.empty", self._member)
         elif there:
@@ -322,7 +323,9 @@ class EtcdDirectory:
         for path in there:
             if path.name == kept:
                 continue
-            if path.is_symlink() or not is_dir(path):
+            with explained(path):
+                is_tree = not path.is_symlink() and is_dir(path)
+            if not is_tree:
                 self._durable.remove(label, path)
                 continue
             # First what says that it is whole: cut short, the rest is not taken for it.

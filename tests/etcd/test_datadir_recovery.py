@@ -8,7 +8,9 @@ import os
 import random
 import shutil
 import struct
-from contextlib import suppress
+from contextlib import closing, suppress
+from functools import partial
+from itertools import count
 from typing import TYPE_CHECKING
 
 import pytest
@@ -866,6 +868,23 @@ def test_a_swap_to_what_the_stamp_does_not_announce_is_a_bug(stamp: Stamp, then:
     data.stamp("test", stamp)
     with pytest.raises(Bug):
         data.swap(then)
+
+
+@pytest.mark.parametrize("act", ["swap", "set aside"])
+def test_whichever_question_to_the_disk_fails_the_same_call_does_the_rest(act: str, tmp_path: Path) -> None:
+    for number in count():
+        ready(path := tmp_path / str(number))
+        with closing(EtcdDirectory(path, "a")) as data:
+            do = partial(data.swap, THEN) if act == "swap" else partial(data.set_aside, "aside", "damaged", THEN)
+            with stumbling(number, path) as made, suppress(Unavailable):
+                do()
+
+            do()
+
+            disk = data.look(running=False)
+        assert (disk.stamp, [aside.last_index for aside in disk.aside]) == (THEN, [1])
+        if len(made) <= number:
+            break
 
 
 def test_a_disk_that_refuses_is_a_sentence(tmp_path: Path) -> None:
