@@ -19,7 +19,7 @@ from msgspec.structs import replace
 from eco.core.model import DATABASE, MEMBER, UNREAD, DataSet, Stamp
 from eco.errors import Corrupt, Unavailable
 from eco.etcd import bolt, salvage, wal
-from eco.etcd.durable import exists
+from eco.etcd.durable import exists, is_shortage
 from eco.etcd.holdings import has_lived, is_unbegun, sent_to, version, with_sent
 from eco.formats import dump, parse
 
@@ -123,6 +123,8 @@ def _judged(path: Path, holder: str, raw: bytes) -> Aside:
     try:
         read = bolt.read(database)
     except (OSError, Corrupt) as fault:
+        if is_shortage(fault):
+            raise
         _logger.debug("The log of %s counts alone: %s", path, fault)
         read, partly = bolt.EMPTY, not isinstance(fault, Corrupt | FileNotFoundError)
     log = log if salvage.is_anothers(log, read) else salvage.reaching(path / MEMBER / "wal", log, read)

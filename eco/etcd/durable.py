@@ -108,6 +108,11 @@ def explained(path: Path) -> Iterator[None]:
         raise Unavailable(_sentence(fault, path)) from fault
 
 
+def is_shortage(fault: Exception) -> bool:
+    """Whether the machine lacked memory or descriptors, which says nothing of the file that was asked for."""
+    return isinstance(fault, OSError) and fault.errno in {errno.ENOMEM, errno.EMFILE, errno.ENFILE}
+
+
 def exists(path: Path) -> bool:
     """As `Path.exists`, which from Python 3.14 on says no of what it cannot see, too. Raises `OSError` then."""
     return _mode(path) != 0

@@ -22,7 +22,7 @@ from eco import clock
 from eco.core.model import DATABASE, Data
 from eco.errors import Corrupt, Unavailable
 from eco.etcd import bolt, salvage, wal
-from eco.etcd.durable import exists, explained, is_dir
+from eco.etcd.durable import exists, explained, is_dir, is_shortage
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
@@ -166,6 +166,8 @@ class Holdings:
             read = bolt.read(self._database) if there else bolt.EMPTY
             useless = not read.consistent_index or bolt.is_foreign(read, log.member_id)
         except (OSError, Corrupt) as fault:
+            if is_shortage(fault):
+                raise
             _logger.debug("%s is not read: %s", self._database, fault)
             lasting = state if isinstance(fault, Corrupt) else None
             log = salvage.reaching(self._path / "wal", log, bolt.EMPTY) if lasting else log
@@ -216,7 +218,9 @@ def with_sent(member: Path, log: wal.Log) -> tuple[wal.Log, bool]:
             with suppress(Corrupt):
                 sent = bolt.read(path)
                 lasts.append((sent.term, sent.consistent_index))
-        except OSError:
+        except OSError as fault:
+            if is_shortage(fault):
+                raise
             partly = True
     term, index = max(lasts)
     return replace(log, last_term=term, last_index=index), partly

@@ -324,13 +324,13 @@ def test_what_was_set_aside_reaches_as_far_as_its_own_database(whose: str, reach
     assert [(aside.last_term, aside.last_index) for aside in data.look(running=False).aside] == [(2, reach)]
 
 
-def failing(data: EtcdDirectory, pattern: str = "snap/*db") -> Callable[[int, int, int], bytes]:
+def failing(data: EtcdDirectory, pattern: str = "snap/*db", code: int = errno.EIO) -> Callable[[int, int, int], bytes]:
     """`os.pread` of a disk that gives nothing of these files there: the databases."""
     pread, files = os.pread, [path.stat() for path in data.path.rglob(pattern)]
 
     def read(file: int, size: int, at: int) -> bytes:
         if any(os.path.samestat(os.fstat(file), each) for each in files):
-            raise OSError(errno.EIO, os.strerror(errno.EIO))
+            raise OSError(code, os.strerror(code))
         return pread(file, size, at)
 
     return read
@@ -378,6 +378,27 @@ def test_an_old_database_that_could_not_be_read_for_a_moment_is_read_again(
         data.close()
 
     assert [aside.last_index for aside in data.look(running=False).aside] == [25]
+
+
+@pytest.mark.parametrize("name", ["db", f"{25:016x}.snap.db"])
+@pytest.mark.parametrize("aside", [False, True])
+def test_a_machine_that_is_short_of_memory_tells_of_no_shorter_data(
+    name: str, data: EtcdDirectory, monkeypatch: pytest.MonkeyPatch, *, aside: bool
+) -> None:
+    data.stamp("test", OLD)
+    write_member(data.path, "a1", "c1")
+    (data.path / "member" / "snap" / "db").unlink()
+    (data.path / "member" / "snap" / name).write_bytes(database(25, members=(Member("a1", "a", ()),), term=2))
+    if aside:
+        data.set_aside("aside", "damaged", replace(THEN, generation=0))
+
+    monkeypatch.setattr(os, "pread", failing(data, code=errno.ENOMEM))
+
+    if aside:
+        assert [each.is_unread for each in data.look(running=False).aside] == [True]
+    else:
+        with pytest.raises(Unavailable, match=os.strerror(errno.ENOMEM)):
+            data.look(running=False)
 
 
 @pytest.mark.parametrize(("aside", "restarts"), [(False, False), (True, False), (True, True)])
