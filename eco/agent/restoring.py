@@ -355,9 +355,9 @@ class Restoring:
         from eco.etcd.extract import How  # noqa: PLC0415 - as the tools
 
         try:
-            own = await self._sound(job, member, place)
+            own = await self._own(job, member, place)
         except (Corrupt, Unavailable) as fault:
-            broken = isinstance(fault, Corrupt) or getattr(fault.__cause__, "errno", 0) == errno.EIO
+            broken = isinstance(fault, Corrupt) or _is_io_error(fault)
             if broken and (spared := await self._spared(job, member, place, job.loan, 0)):
                 return spared
             raise
@@ -366,6 +366,16 @@ class Restoring:
             return own
         # A spare is tried in the same place, for the disk need not have room for two: what came before is gone then.
         return await self._spared(job, member, place, loan, own.kept_index) or await self._sound(job, member, place)
+
+    async def _own(self, job: Job, member: Path, place: Path) -> extract.Extracted:
+        """What it amounts to with its own database. After an I/O error, which may be any file's and may pass, that is
+        tried once more: from a snapshot a damaged log does not lead as far."""
+        try:
+            return await self._sound(job, member, place)
+        except Unavailable as fault:
+            if not _is_io_error(fault):
+                raise
+        return await self._sound(job, member, place)
 
     async def _spared(
         self, job: Job, member: Path, place: Path, loan: Loan | None, kept: int
@@ -451,6 +461,10 @@ async def streamed(database: Path) -> AsyncGenerator[bytes]:
             digest.update(block)
             yield block
     yield digest.digest()
+
+
+def _is_io_error(fault: Exception) -> bool:
+    return getattr(fault.__cause__, "errno", 0) == errno.EIO
 
 
 def _size(path: Path) -> int:

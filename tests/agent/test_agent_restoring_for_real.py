@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import dataclasses
+import errno
 import hashlib
 import shutil
 import subprocess
@@ -28,7 +29,8 @@ from eco.snapshots import Archive
 from eco.testing import MemoryStore
 from tests.etcd.servers import Server, founders, serving
 from tests.etcd.stored import Stored, garble, leader_first, rot
-from tests.etcd.test_extract import DEADLY, UNWRITTEN, appended, is_applied, script
+from tests.etcd.stumbling import stumbling
+from tests.etcd.test_extract import DEADLY, UNWRITTEN, appended, flipped, is_applied, script, spoil
 from tests.small_disks import needs_mount, small_disk
 from tests.support import wait_until
 
@@ -253,6 +255,29 @@ async def made_ready(server: Server, etcd_binaries: Binaries, archive: Archive, 
     data.close()
     assert restored is not None, worker.work
     return restored
+
+
+async def test_a_sound_database_is_not_given_up_for_one_io_error(
+    etcd_binaries: Binaries, addresses: Addresses, tmp_path: Path
+) -> None:
+    """From the snapshot, the log leads no further than to its damage."""
+    (server,), client, stored = founders(etcd_binaries.etcd, addresses.several(1), tmp_path), EtcdClient(), Stored()
+    archive = Archive(MemoryStore(), "k")
+    async with serving([server], client):
+        await stored.put(server, "early")
+        snapshot = await backed_up(server, client, archive)
+        await stored.put(server, *(f"key/{number}" for number in range(60)))
+        revision = (await client.status(server.urls)).revision
+        await wait_until(lambda: is_applied(server), 60, "its database holds its log")
+        server.kill()
+    await stored.close()
+    spoil(server.directory / "member", flipped, "key/20")
+
+    with stumbling(0, server.directory / "eco/next/2/extracted", code=errno.EIO) as made:
+        restored = await made_ready(server, etcd_binaries, archive, snapshot)
+
+    assert made
+    assert restored.revision == revision
 
 
 async def test_what_a_log_gives_in_part_outlasts_a_snapshot_that_gives_no_more(

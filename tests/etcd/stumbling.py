@@ -16,8 +16,10 @@ if TYPE_CHECKING:
 
 
 @contextmanager
-def stumbling(number: int, below: Path, calls: tuple[str, ...] = ("stat", "listdir", "scandir")) -> Iterator[list[str]]:
-    """Of these calls of `os` about what is `below` a path, the one of this number (from 0) finds no memory.
+def stumbling(
+    number: int, below: Path, calls: tuple[str, ...] = ("stat", "listdir", "scandir"), code: int = errno.ENOMEM
+) -> Iterator[list[str]]:
+    """Of these calls of `os` about what is `below` a path, the one of this number (from 0) fails.
 
     Gives those that were made.
     """
@@ -27,7 +29,7 @@ def stumbling(number: int, below: Path, calls: tuple[str, ...] = ("stat", "listd
         if str(path).startswith(str(below)):
             made.append(real.__name__)
             if len(made) == number + 1:
-                raise OSError(errno.ENOMEM, os.strerror(errno.ENOMEM))
+                raise OSError(code, os.strerror(code))
         return real(path, **how)
 
     with pytest.MonkeyPatch.context() as machine:
