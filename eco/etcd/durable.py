@@ -77,7 +77,7 @@ class Durable:
         """Have everything below a directory on the disk, whoever wrote it."""
         with explained(directory):
             self._on_effect(f"{label}.settle")
-            for place, _, files in os.walk(directory, topdown=False):
+            for place, _, files in os.walk(directory, topdown=False, onerror=_raise):
                 for name in files:
                     _sync(Path(place, name))
                 _sync(Path(place))
@@ -156,6 +156,10 @@ def _owner(path: Path) -> str:
         except OSError:
             continue
     return ""
+
+
+def _raise(fault: OSError) -> None:
+    raise fault
 
 
 def _write(path: Path, content: bytes) -> None:

@@ -908,6 +908,17 @@ def test_whichever_question_to_the_disk_fails_the_same_call_does_the_rest(act: s
             break
 
 
+def test_what_could_not_be_listed_is_not_called_whole(data: EtcdDirectory) -> None:
+    """None of its files would have been synced."""
+    side = data.side(4)
+    write_member(side, NEW, CLUSTER)
+
+    with stumbling(0, side / "member" / "wal", ("listdir", "scandir")), suppress(Unavailable):
+        data.seal(READY)
+
+    assert not (side / "restored.json").exists()
+
+
 def test_a_disk_that_refuses_is_a_sentence(tmp_path: Path) -> None:
     ready(tmp_path)
 

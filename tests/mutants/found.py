@@ -3000,4 +3000,18 @@ FOUND = (
         "ValueError, ",
         "tests/providers/test_aws.py::test_nor_does_a_proxy_that_answers_in_its_place",
     ),
+    mutant(
+        "found: what could not be listed passes for synced",
+        "eco/etcd/durable.py",
+        ", onerror=_raise",
+        "",
+        "tests/etcd/test_datadir_recovery.py::test_what_could_not_be_listed_is_not_called_whole",
+    ),
+    mutant(
+        "found: a pledge that was left is not synced",
+        "eco/etcd/datadir.py",
+        "if stamp.pledge is not None:\n",
+        "if False:\n",
+        "tests/etcd/test_datadir.py::test_a_pledge_that_a_killed_agent_has_not_synced_is_on_the_disk_before_the_next_one_tells_of_it",
+    ),
 )
