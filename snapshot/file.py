@@ -30,6 +30,7 @@ import contextlib
 import errno
 import os
 import secrets
+import stat
 from functools import partial
 from itertools import takewhile
 from pathlib import Path
@@ -245,8 +246,9 @@ def _placed(root: Path, key: str, temporary: Path) -> Path:
 
 
 def _give(path: Path, directory: Path) -> None:
-    owner = directory.stat()
-    if owner.st_uid and not path.lstat().st_uid:
+    """What others may write to stays theirs: the users of several clusters may have `.tmp/` in common."""
+    owner, found = directory.stat(), path.lstat()
+    if owner.st_uid and not found.st_uid and not found.st_mode & (stat.S_IWGRP | stat.S_IWOTH):
         with contextlib.suppress(OSError):  # root of a container may only write here; some shares know no owners
             os.chown(path, owner.st_uid, owner.st_gid, follow_symlinks=False)
 

@@ -19,9 +19,9 @@ needs_two_users = pytest.mark.skipif(os.geteuid() != 0, reason="being two users 
 
 
 @contextmanager
-def as_agent() -> Iterator[None]:
-    """Be the agents' user meanwhile, in every thread."""
-    os.seteuid(AGENT)
+def as_agent(user: int = AGENT) -> Iterator[None]:
+    """Be the agents' user meanwhile, in every thread. The group stays root's."""
+    os.seteuid(user)
     try:
         yield
     finally:

@@ -21,7 +21,7 @@ from eco.errors import Corrupt, Refused, Unavailable
 from eco.testing import Place, SharedStoreConformance
 from snapshot.file import ABANDONED, LANES, PART, FileStore, _doubt, _in_words, _link
 from tests.small_disks import mounted, needs_mount, small_disk
-from tests.users import agents_directory, as_agent, needs_two_users
+from tests.users import AGENT, agents_directory, as_agent, needs_two_users
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Callable
@@ -550,6 +550,24 @@ async def test_agents_still_write_where_root_was_the_first_to_need_the_temporary
 
         with as_agent():
             assert await FileStore(share).create("etcd/charters/2.json", b"charter")
+
+
+@needs_two_users
+async def test_root_leaves_the_temporary_directory_to_a_group_whose_clusters_share_it() -> None:
+    with agents_directory() as share:
+        for common in (share, share / ".tmp"):
+            common.mkdir(exist_ok=True)
+            os.chown(common, 0, os.getegid())
+            common.chmod(0o770)
+        for user in (AGENT, AGENT - 1):
+            with as_agent(user):
+                assert await FileStore(share).create(f"of-{user}/charters/1.json", b"charter")
+        os.chown(share / f"of-{AGENT}", AGENT, AGENT)
+
+        assert await FileStore(share).create(f"of-{AGENT}/orders/2/1.json", b"order")
+
+        with as_agent(AGENT - 1):
+            assert await FileStore(share).create(f"of-{AGENT - 1}/charters/2.json", b"charter")
 
 
 @needs_two_users
