@@ -113,6 +113,18 @@ def is_shortage(fault: Exception) -> bool:
     return isinstance(fault, OSError) and fault.errno in {errno.ENOMEM, errno.EMFILE, errno.ENFILE}
 
 
+@contextmanager
+def unless_passing(path: Path) -> Iterator[None]:
+    """Beside `suppress(OSError)`, for what a machine need not have or show: a fault that may be gone at another try
+    says nothing of that, and is `Unavailable`."""
+    try:
+        yield
+    except OSError as fault:
+        if is_shortage(fault) or fault.errno in {errno.EIO, errno.ESTALE}:
+            raise Unavailable(_sentence(fault, path)) from fault
+        raise
+
+
 def exists(path: Path) -> bool:
     """As `Path.exists`, which from Python 3.14 on says no of what it cannot see, too. Raises `OSError` then."""
     return _mode(path) != 0
@@ -123,9 +135,14 @@ def is_dir(path: Path) -> bool:
     return stat.S_ISDIR(_mode(path))
 
 
-def _mode(path: Path) -> int:
+def is_link(path: Path) -> bool:
+    """As `Path.is_symlink`; raises as `exists`."""
+    return stat.S_ISLNK(_mode(path, follow=False))
+
+
+def _mode(path: Path, *, follow: bool = True) -> int:
     try:
-        return path.stat().st_mode
+        return path.stat(follow_symlinks=follow).st_mode
     except (FileNotFoundError, NotADirectoryError):
         return 0
 

@@ -54,8 +54,9 @@ class Log:
         with suppress(OSError):  # no file yet, or nobody reads our stderr: neither is etcd's concern
             self._show()
         if self._size() > LARGEST:
-            self.start = self._shown = 0
-            trim_log(self._path)
+            with suppress(OSError):  # the next look tries again
+                trim_log(self._path)
+                self.start = self._shown = 0
 
     def last(self) -> bytes:
         """The end of what this etcd wrote."""

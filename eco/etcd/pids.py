@@ -2,7 +2,7 @@
 
 A pid alone names nothing: it is given again. A pid with its start time names one process, and its
 command line tells which data directory it works on. Read from /proc, or asked of `ps` where there is
-none.
+none. Where /proc cannot be read just now, that is `Unavailable`: a process is not gone for that.
 """
 
 from __future__ import annotations
@@ -13,6 +13,9 @@ import subprocess
 from contextlib import suppress
 from pathlib import Path
 from typing import TYPE_CHECKING
+
+from eco.errors import Unavailable
+from eco.etcd.durable import unless_passing
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
@@ -30,7 +33,8 @@ def start_time(pid: int) -> str | None:
 def lives(pid: int, started: str) -> bool:
     """Whether a process that was this one lately still is; cheap enough to be asked many times a second."""
     if _HAS_PROC:
-        return start_time(pid) == started
+        with suppress(Unavailable):
+            return start_time(pid) == started
     try:
         os.kill(pid, 0)
     except OSError:
@@ -56,7 +60,7 @@ def find_started(words: Iterable[str]) -> int | None:
     wanted, me = set(words), os.geteuid()
     for pid in _others():
         if wanted.issubset(_command(pid).split("\0")) and start_time(pid) is not None:
-            with suppress(FileNotFoundError):
+            with suppress(OSError), unless_passing(_PROC):
                 if (_PROC / str(pid)).stat().st_uid == me:
                     return pid
     return None
@@ -76,11 +80,10 @@ def names(command: str, data: Path) -> bool:
 
 def _from_proc(pid: int) -> tuple[str, str]:
     """State and start time, fields 3 and 22 of proc(5)'s stat; the name before them may hold anything."""
-    try:
+    with suppress(OSError, IndexError), unless_passing(_PROC):
         fields = (_PROC / str(pid) / "stat").read_bytes().rpartition(b")")[2].split()
         return fields[0].decode(), fields[19].decode()
-    except (OSError, IndexError):
-        return "", ""
+    return "", ""
 
 
 def _from_ps(pid: int) -> tuple[str, str]:
@@ -91,10 +94,9 @@ def _from_ps(pid: int) -> tuple[str, str]:
 def _command(pid: int) -> str:
     if not _HAS_PROC:
         return _ps(pid, "command=").strip()
-    try:
+    with suppress(OSError), unless_passing(_PROC):
         return os.fsdecode((_PROC / str(pid) / "cmdline").read_bytes())
-    except OSError:
-        return ""
+    return ""
 
 
 def _ps(pid: int, columns: str) -> str:
@@ -106,10 +108,10 @@ def _ps(pid: int, columns: str) -> str:
 
 
 def _has_open(process: Path, file: Path) -> bool:
-    with suppress(OSError):
+    with suppress(OSError), unless_passing(file):
         wanted = file.stat()
         for link in (process / "fd").iterdir():
-            with suppress(OSError):
+            with suppress(OSError), unless_passing(link):
                 if os.path.samestat(link.stat(), wanted):
                     return True
     return False

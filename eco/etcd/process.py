@@ -32,6 +32,7 @@ from eco.core.setups import minor, renewals
 from eco.errors import Bug, Corrupt, Unavailable
 from eco.etcd import bolt
 from eco.etcd.copies import in_thread
+from eco.etcd.durable import explained
 from eco.etcd.exits import STUMBLED, judge
 from eco.etcd.flags import SIGNATURE
 from eco.etcd.log import Log
@@ -83,7 +84,8 @@ class EtcdProcess:
     """`eco.ports.Child` on a real process. Made inside the event loop that runs it.
 
     `on_exit` is called in the loop the moment etcd ends. `relay` is the descriptor on which etcd's log lines are
-    shown, None for none. Raises `Unavailable` when the directory cannot be written.
+    shown, None for none. Raises `Unavailable` when the directory cannot be written, or it cannot be told whether
+    etcd runs.
     """
 
     def __init__(self, data_dir: Path, on_exit: Callable[[], None], *, relay: int | None = 2) -> None:
@@ -102,7 +104,12 @@ class EtcdProcess:
         self._served = True
         self._pidfd: int | None = None
         self._gone = asyncio.Event()
-        self._adopt()
+        try:
+            with explained(self._home):
+                self._adopt()
+        except Unavailable:
+            self.close()
+            raise
 
     def look(self) -> Process:
         """Whether etcd runs, and if not, how it ended. Also shows what is new in its log."""
@@ -145,8 +152,10 @@ class EtcdProcess:
             words = f"{argv[0]} cannot be run: {fault.strerror}"
             self._fail(Exit.CRASHED, words, setup)
             raise Unavailable(words) from fault
-        count = renewals(self._before, setup, since)
-        self._record = PidFile(pid, start_time(pid) or "", since, self._log.start, setup, count)
+        count, started = renewals(self._before, setup, since), ""
+        with suppress(Unavailable):  # the next agent finds it by its lock then
+            started = start_time(pid) or ""
+        self._record = PidFile(pid, started, since, self._log.start, setup, count)
         self._replace("etcd.pid", self._record)
         self._watch(pid)
         _logger.info("etcd runs as process %d", pid, extra={"event": "etcd.start"})
@@ -256,7 +265,7 @@ class EtcdProcess:
         with suppress(ProcessLookupError):
             if self._pidfd is not None:
                 signal.pidfd_send_signal(self._pidfd, number)
-            elif record is not None and start_time(record.pid) == record.started:
+            elif record is not None and (not self._adopted or start_time(record.pid) == record.started):
                 os.kill(record.pid, number)
 
     # ------------------------------------------------------------ its end

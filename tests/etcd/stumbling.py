@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import errno
+import io
 import os
 from contextlib import contextmanager
 from functools import partial
@@ -21,18 +22,19 @@ def stumbling(
 ) -> Iterator[list[str]]:
     """Of these calls of `os` about what is `below` a path, the one of this number (from 0) fails.
 
-    Gives those that were made.
+    `open` is that of `io`, by which a `Path` is read. Gives those that were made.
     """
     made: list[str] = []
 
-    def call(real: Callable[..., object], path: object, **how: object) -> object:
+    def call(real: Callable[..., object], path: object, *more: object, **how: object) -> object:
         if str(path).startswith(str(below)):
             made.append(real.__name__)
             if len(made) == number + 1:
                 raise OSError(code, os.strerror(code))
-        return real(path, **how)
+        return real(path, *more, **how)
 
     with pytest.MonkeyPatch.context() as machine:
         for name in calls:
-            machine.setattr(os, name, partial(call, getattr(os, name)))
+            module = io if name == "open" else os
+            machine.setattr(module, name, partial(call, getattr(module, name)))
         yield made

@@ -1,6 +1,7 @@
 from __future__ import annotations
 
 import asyncio
+import errno
 import fcntl
 import os
 import shutil
@@ -9,6 +10,7 @@ import subprocess
 import sys
 from contextlib import suppress
 from dataclasses import dataclass, field
+from pathlib import Path
 from typing import TYPE_CHECKING
 from urllib.request import urlopen
 
@@ -22,11 +24,11 @@ from eco.etcd.flags import SIGNATURE, EtcdSettings, FirstStart, argv, environmen
 from eco.etcd.log import LARGEST, Log, trim_log
 from eco.etcd.pids import is_running, start_time
 from eco.etcd.process import EtcdProcess
+from tests.etcd.stumbling import stumbling
 from tests.support import Address, Addresses, wait_until, wait_until_sync
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
-    from pathlib import Path
 
     from eco.core.model import Process
     from eco.etcd.install import Binaries
@@ -349,6 +351,36 @@ async def test_an_adopted_etcd_is_watched_and_may_start_again_at_once(node: Node
     await node.serving()
 
 
+@pytest.mark.skipif(sys.platform != "linux", reason="the process table is read from /proc")
+async def test_an_adopted_etcd_has_not_ended_because_its_agent_lacks_descriptors(node: Node) -> None:
+    agent = Agent(node)
+    await node.serving()
+    agent.kill()
+    child = node.child()
+
+    with stumbling(0, Path("/proc"), ("open",), errno.EMFILE):
+        child.look()
+
+    assert (running(child).pid, node.exits) == (agent.etcd, [])
+
+
+@pytest.mark.skipif(sys.platform != "linux", reason="the process table is read from /proc")
+@pytest.mark.parametrize("written", [True, False])
+async def test_an_agent_that_cannot_tell_whether_etcd_runs_does_not_begin(node: Node, *, written: bool) -> None:
+    agent = Agent(node)
+    await node.serving()
+    agent.kill()
+    if not written:
+        (node.data / "eco" / "etcd.pid").unlink()
+
+    for number in range(100):
+        calls = ("open", "stat", "listdir", "scandir")
+        with stumbling(number, Path(f"/proc/{agent.etcd}"), calls), suppress(Unavailable):
+            assert running(node.child()).pid == agent.etcd
+
+    assert running(node.child()).pid == agent.etcd
+
+
 async def test_an_adopted_etcd_can_be_stopped(node: Node) -> None:
     agent = Agent(node)
     await node.serving()
@@ -631,6 +663,16 @@ def test_a_trimmed_log_keeps_its_copy_and_its_writer(tmp_path: Path) -> None:
 
     assert path.read_bytes() == b"after\n"
     assert (tmp_path / "etcd.log.1").read_bytes() == b"before\n"
+
+
+def test_a_log_that_cannot_be_trimmed_stays_as_it_is(tmp_path: Path) -> None:
+    path = tmp_path / "etcd.log"
+    path.write_bytes(bytes(LARGEST + 1))
+
+    with stumbling(0, path, ("truncate",), errno.EIO):
+        Log(path, None).follow()
+
+    assert path.stat().st_size > LARGEST
 
 
 def test_last_words_are_those_of_this_start(tmp_path: Path) -> None:
