@@ -22,7 +22,7 @@ from eco import clock
 from eco.core.model import DATABASE, Data
 from eco.errors import Corrupt, Unavailable
 from eco.etcd import bolt, salvage, wal
-from eco.etcd.durable import exists, explained, is_dir, is_shortage
+from eco.etcd.durable import exists, explained, is_dir, is_link, is_shortage
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
@@ -142,7 +142,7 @@ class Holdings:
         directory without its files may be its mount point. Raises `Unavailable`."""
         for path in (self._path, self._path / "wal", self._database.parent, self._database):
             with explained(path):
-                if path.is_symlink() and (not exists(path) or (used and is_dir(path) and _is_bare(path))):
+                if is_link(path) and (not exists(path) or (used and is_dir(path) and _is_bare(path))):
                     lacks = f"{path} is a link to {path.readlink()}, where nothing of etcd is"
                     raise Unavailable(f"{lacks}: mount that disk; or remove the link, if it is lost")
 

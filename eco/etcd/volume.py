@@ -13,9 +13,12 @@ from __future__ import annotations
 import hmac
 import os
 import re
+from contextlib import suppress
 from pathlib import Path
 
 from msgspec import Struct
+
+from eco.etcd.durable import exists, unless_passing
 
 MOUNTS = Path("/proc/self/mountinfo")
 UUIDS = Path("/dev/disk/by-uuid")
@@ -36,28 +39,29 @@ class _Mount(Struct, frozen=True):
 
 
 def identity(path: Path, mounts: Path = MOUNTS, uuids: Path = UUIDS, machine: Path = MACHINE) -> str:
-    """Name the volume that `path` lies on and its place there, or "" where nothing about it is known to be stable."""
-    place = _place(path, mounts, uuids)
-    return place and place + _machine(machine)
+    """Name the volume that `path` lies on and its place there, or "" where nothing about it is known to be stable.
+
+    Raises `Unavailable`: without a part that could not be read just now, it would be the name of another.
+    """
+    with suppress(OSError), unless_passing(path):
+        place = _place(path, mounts, uuids)
+        return place and place + _machine(machine)
+    return ""
 
 
 def _machine(file: Path) -> str:
     """What tells this machine from others, where anything does. Its id is not to be shown as it is (machine-id(5))."""
-    try:
+    secret = b""
+    with suppress(OSError), unless_passing(file):
         secret = file.read_bytes().strip()
-    except OSError:
-        return ""
     return f",machine={hmac.digest(secret, b'eco', 'sha256').hex()[:12]}" if secret else ""
 
 
 def _place(path: Path, mounts: Path, uuids: Path) -> str:
-    try:
-        stat, fsid, path = path.stat(), os.statvfs(path).f_fsid, path.resolve()
-        if not mounts.exists():
-            return f"fsid={fsid:x},device={stat.st_dev:x},path={path}"
-        mount = _mount(mounts.read_text(errors="surrogateescape"), stat.st_dev, path)
-    except OSError:
-        return ""
+    stat, fsid, path = path.stat(), os.statvfs(path).f_fsid, path.resolve(strict=True)
+    if not exists(mounts):
+        return f"fsid={fsid:x},device={stat.st_dev:x},path={path}"
+    mount = _mount(mounts.read_text(errors="surrogateescape"), stat.st_dev, path)
     if mount is None or mount.kind in _EPHEMERAL:
         return ""
     place = mount.root / path.relative_to(mount.point)
@@ -92,16 +96,13 @@ def _plain(escaped: str) -> str:
 def _uuid(source: str, device: int, uuids: Path) -> str:
     """Find the filesystem's UUID among udev's links, by device number; "" without udev."""
     numbers = {device, _number(Path(source))} - {0}
-    try:
-        links = sorted(uuids.iterdir())
-    except OSError:
-        return ""
-    return next((link.name for link in links if _number(link) in numbers), "")
+    with suppress(OSError), unless_passing(uuids):
+        return next((link.name for link in sorted(uuids.iterdir()) if _number(link) in numbers), "")
+    return ""
 
 
 def _number(node: Path) -> int:
     """Give a device node's number, 0 for what is none."""
-    try:
+    with suppress(OSError), unless_passing(node):
         return node.stat().st_rdev
-    except OSError:
-        return 0
+    return 0

@@ -5,7 +5,9 @@ import os
 import shutil
 import subprocess
 import sys
+from contextlib import suppress
 from functools import partial
+from pathlib import Path
 from typing import TYPE_CHECKING
 
 import pytest
@@ -20,12 +22,12 @@ from tests.agent.log import write_log
 from tests.agent.world import write
 from tests.etcd.bbolt import File, inline
 from tests.etcd.servers import Server, founders, serving
+from tests.etcd.stumbling import stumbling
 from tests.small_disks import needs_mount, small_disk
 from tests.users import agents_directory, as_agent, needs_two_users
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
-    from pathlib import Path
 
     from eco.etcd.install import Binaries
     from tests.support import Addresses
@@ -680,6 +682,32 @@ def test_what_was_decided_about_one_directory_is_not_done_to_another_in_its_plac
             effect()
 
     assert sorted(path.name for path in data.path.rglob("*")) == ["db", "eco", "member", "snap"]
+
+
+@pytest.mark.parametrize("code", [errno.EIO, errno.EMFILE, errno.ENOMEM, errno.ESTALE])
+def test_a_call_that_fails_gives_the_volume_no_other_name(tmp_path: Path, code: int) -> None:
+    (tmp_path / "disk").mkdir()
+    (tmp_path / "data").symlink_to("disk")
+    data, told = EtcdDirectory(tmp_path / "data", "a"), set()
+
+    for number in range(80):
+        data.open()
+        with stumbling(number, Path("/"), ("open", "stat", "lstat", "statvfs", "listdir"), code), suppress(Unavailable):
+            data.look(running=False)
+        disk = data.look(running=False)
+        told |= {disk.volume, disk.stamp.volume}
+        data.close()
+
+    assert told == {identity(data.path)}
+
+
+def test_nor_does_it_make_a_link_to_a_disk_that_is_late_look_wiped(data: EtcdDirectory) -> None:
+    data.stamp("test", MINE)
+    (data.path / "member").symlink_to(data.path.with_name("late"))
+
+    for number in range(10):
+        with stumbling(number, data.path / "member", ("stat", "lstat")), pytest.raises(Unavailable):
+            data.look(running=False)
 
 
 def test_another_directory_of_the_same_filesystem_is_another_volume(data: EtcdDirectory) -> None:

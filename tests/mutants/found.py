@@ -624,8 +624,8 @@ FOUND = (
     mutant(
         "found: a link to a late disk counts as wiped",
         "eco/etcd/holdings.py",
-        "if path.is_symlink() and (not exists(path) or",
-        "if path.is_symlink() and (False or",
+        "if is_link(path) and (not exists(path) or",
+        "if is_link(path) and (False or",
         "tests/etcd/test_datadir.py::test_what_is_linked_to_a_disk_that_is_not_there_is_not_lost",
     ),
     mutant(
