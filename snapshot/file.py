@@ -180,7 +180,7 @@ class FileStore:
         depth = _depth(self._root)
         if depth < known:
             raise Unavailable(f"the directory {self._root} has vanished: mount it again, or bring it back")
-        if not known and (point := _unmounted(self._root, self._fstab)):
+        if not self._depth and (point := _unmounted(self._root, self._fstab)):
             raise Unavailable(f"{self._fstab} has a share on {point}, which is not mounted: mount it")
         return depth
 
@@ -207,7 +207,7 @@ def _unmounted(root: Path, fstab: Path) -> Path | None:
     """
     try:
         lines = os.fsdecode(fstab.read_bytes()).splitlines()
-    except OSError:
+    except (FileNotFoundError, PermissionError):
         return None
     entries = (line.split() for line in lines if not line.lstrip().startswith("#"))
     shares = {Path(words[1].replace("\\040", " ")) for words in entries if words[1:] and ":/" in words[0]}

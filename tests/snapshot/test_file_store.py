@@ -20,6 +20,7 @@ from hypothesis import strategies as st
 from eco.errors import Corrupt, Refused, Unavailable
 from eco.testing import Place, SharedStoreConformance
 from snapshot.file import ABANDONED, LANES, PART, FileStore, _doubt, _in_words, _link
+from tests.etcd.stumbling import stumbling
 from tests.small_disks import mounted, needs_mount, small_disk
 from tests.users import AGENT, agents_directory, as_agent, needs_two_users
 
@@ -374,6 +375,21 @@ async def test_a_share_that_the_machine_is_to_mount_is_awaited_from_the_start(tm
 
     with small_disk(point, "1m"):
         assert await store.create("test/one", b"1")
+
+
+async def test_a_share_is_awaited_although_a_call_fails_once(tmp_path: Path) -> None:
+    point, table = tmp_path / "share", tmp_path / "fstab"
+    point.mkdir()
+    table.write_text(f"filer:/export {point} nfs4 _netdev,nofail 0 0\n")
+    (tmp_path / "link").symlink_to(point)
+
+    for number in range(30):
+        store = FileStore(tmp_path / "link", fstab=table)
+        with stumbling(number, tmp_path, ("open", "stat", "lstat")), pytest.raises(Unavailable):
+            await store.list("")
+
+        with pytest.raises(Unavailable, match="which is not mounted"):
+            await store.create("test/one", b"1")
 
 
 @pytest.mark.parametrize(
