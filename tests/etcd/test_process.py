@@ -8,11 +8,11 @@ import shutil
 import signal
 import subprocess
 import sys
-from contextlib import suppress
+from contextlib import closing, suppress
 from dataclasses import dataclass, field
+from http.client import HTTPConnection
 from pathlib import Path
 from typing import TYPE_CHECKING
-from urllib.request import urlopen
 
 import pytest
 from msgspec.structs import replace
@@ -76,8 +76,11 @@ class Node:
         await wait_until(lambda: asyncio.to_thread(self.is_healthy), 20, f"{self.name} serves")
 
     def is_healthy(self) -> bool:
-        with suppress(OSError), urlopen(f"{self.address.metrics_url}/health", timeout=1) as answer:  # noqa: S310
-            return bool(answer.status == 200)
+        asking = HTTPConnection(self.address.metrics_url.removeprefix("http://"), timeout=1)
+        with suppress(OSError), closing(asking):
+            asking.request("GET", "/health")
+            with asking.getresponse() as answer:
+                return answer.status == 200
         return False
 
     async def ctl(self, *words: str) -> str:
