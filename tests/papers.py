@@ -38,7 +38,7 @@ class Papers(Struct, frozen=True):
         It is good from `begins` seconds ahead for `seconds`.
         """
         if not (self.home / "ca.pem").exists():
-            self._run(f"req -x509 {_KEY} -keyout ca.key -subj /CN=ca -days 2", "ca.pem")
+            self._run(f"req -x509 {_KEY} -keyout ca.key -subj /CN=ca -days 2 -addext keyUsage=keyCertSign", "ca.pem")
             (self.home / "ca.cnf").write_text(_SETTINGS)
             (self.home / "issued").write_text("")
         since = datetime.now(UTC) + timedelta(seconds=begins)

@@ -19,6 +19,7 @@ import zipfile
 from contextlib import suppress
 from pathlib import Path, PurePosixPath
 from typing import IO, TYPE_CHECKING
+from urllib.error import HTTPError
 from urllib.request import urlopen
 
 from eco.errors import Corrupt, Unavailable
@@ -122,6 +123,8 @@ def _fetch(url: str, target: Path, progress: Callable[[str], None]) -> None:
                     raise Unavailable(f"{url} is larger than {LARGEST >> 20} MiB")
                 watch.look(f"{size >> 20} MiB, ")
     except OSError as fault:  # URLError is one
+        if isinstance(fault, HTTPError):
+            fault.close()
         raise Unavailable(f"{url} cannot be fetched ({getattr(fault, 'reason', '') or fault})") from fault
 
 

@@ -459,7 +459,8 @@ def _is_here(caller: str, called: str) -> bool:
 
 def _why_not(host: str, port: int, fault: Exception) -> str:
     address = f"{host or 'every address'}, port {port}"
-    match getattr(fault, "errno", None):
+    nowhere = str(fault).startswith("could not bind on any address")  # from Python 3.13 on, without the number
+    match errno.EADDRNOTAVAIL if nowhere else getattr(fault, "errno", None):
         case errno.EADDRINUSE:
             return f"{address} is in use by another process: stop that one, or choose another status port"
         case errno.EADDRNOTAVAIL:

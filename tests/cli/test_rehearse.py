@@ -130,6 +130,7 @@ async def test_all_that_can_be_said_is_listed(eco: Eco) -> None:
     assert "expect CLAIM within 30s" in told
 
 
+@pytest.mark.skipif(not hasattr(os, "memfd_create"), reason="a file that is sealed even to root needs memfd_create")
 async def test_a_file_that_cannot_be_written_is_told_in_a_sentence(eco: Eco) -> None:
     with os.fdopen(os.memfd_create("story", os.MFD_ALLOW_SEALING), "wb") as file:
         file.write(STORY.encode())

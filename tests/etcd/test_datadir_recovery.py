@@ -355,10 +355,15 @@ def test_a_sent_database_that_could_not_be_listed_for_a_moment_is_found(data: Et
     data.stamp("test", OLD)
     write_member(data.path, "a1", "c1")
     (data.path / "member" / "snap" / f"{25:016x}.snap.db").write_bytes(database(25, term=2))
-    with stumbling(0, data.path / "member" / "snap", ("listdir", "scandir")), pytest.raises(Unavailable):
-        data.look(running=False)
 
-    assert data.look(running=False).last_index == 25
+    for number in count():
+        data.close()
+        with stumbling(number, data.path / "member" / "snap", ("listdir", "scandir")) as made, suppress(Unavailable):
+            assert data.look(running=False).last_index == 25
+
+        assert data.look(running=False).last_index == 25
+        if len(made) <= number:
+            break
 
 
 @pytest.mark.parametrize("name", ["db", f"{25:016x}.snap.db"])

@@ -525,7 +525,7 @@ async def test_a_directory_that_cannot_be_written_is_named(node: Node) -> None:
 
 
 def test_an_exit_is_noticed_where_the_system_has_no_pidfd(node: Node) -> None:
-    agent = Agent(node, before="del os.pidfd_open")
+    agent = Agent(node, before="vars(os).pop('pidfd_open', None)")
 
     os.kill(agent.etcd, signal.SIGKILL)
 

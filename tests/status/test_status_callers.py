@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import re
 import ssl
 from contextlib import asynccontextmanager, suppress
 from typing import TYPE_CHECKING, Any
@@ -191,8 +192,8 @@ async def test_a_certificate_decides_what_its_holder_may_do(cards: Cards, name: 
 @pytest.mark.parametrize(
     ("life", "why"),
     [
-        ({"begins": -7200.0, "seconds": 3600.0}, "has expired (`eco tls issue` makes another;"),
-        ({"begins": 7200.0}, "is not yet valid (one of the two clocks is wrong)"),
+        ({"begins": -7200.0, "seconds": 3600.0}, r"has expired \(`eco tls issue` makes another;"),
+        ({"begins": 7200.0}, r"is not yet valid.* \(one of the two clocks is wrong\)"),
     ],
 )
 async def test_a_certificate_out_of_its_time_is_refused_and_the_log_says_why(
@@ -202,7 +203,9 @@ async def test_a_certificate_out_of_its_time_is_refused_and_the_log_says_why(
     async with secured(api(), cards.server("a")) as port:
         with pytest.raises(Unavailable, match="it may have refused our certificate"):
             await answered(port, "GET /status", card)
-    assert f"127.0.0.1 was refused: no TLS came about: its certificate is not good: certificate {why}" in caplog.text
+    assert re.search(
+        f"127.0.0.1 was refused: no TLS came about: its certificate is not good: certificate {why}", caplog.text
+    )
 
 
 async def test_another_authoritys_certificate_is_refused_on_both_sides(
