@@ -123,15 +123,21 @@ class Call(asyncio.TimerHandle):
 
 
 class StageLoop(base_events.BaseEventLoop):
-    """An event loop that plays. `after` is called after every callback, with the life whose it was."""
+    """An event loop that plays. `after` is called after every callback, with the life whose it was.
+
+    `in_order`: the oldest that is ready runs first. Then no dice are thrown for asyncio's own callbacks, of which each
+    version of Python has others.
+    """
 
     _stopping: bool
     """As asyncio's own."""
 
-    def __init__(self, rng: random.Random, after: Callable[[Life | None], None] = lambda _: None) -> None:
+    def __init__(
+        self, rng: random.Random, after: Callable[[Life | None], None] = lambda _: None, *, in_order: bool = False
+    ) -> None:
         super().__init__()
         self._rng = rng
-        self._dice = rng.random
+        self._dice = None if in_order else rng.random
         self._now = 0.0
         self._timers: list[tuple[float, int, Call]] = []
         self._ready: list[Call] = []
@@ -220,9 +226,12 @@ class StageLoop(base_events.BaseEventLoop):
                 self._now = max(self._now, timers[0][0])
             while timers and timers[0][0] <= self._now:
                 ready.append(heapq.heappop(timers)[2])
-            at = int(dice() * len(ready))
-            handle, ready[at] = ready[at], ready[-1]
-            ready.pop()
+            if dice is None:
+                handle = ready.pop(0)
+            else:
+                at = int(dice() * len(ready))
+                handle, ready[at] = ready[at], ready[-1]
+                ready.pop()
             if handle.cancelled():
                 continue
             life = handle.whose()

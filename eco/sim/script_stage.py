@@ -110,6 +110,7 @@ def rehearse(script: Script, seed: int | None = None) -> Rehearsed:
         plan=script.title or "a scenario",
         snapshots_every=SNAPSHOTS_EVERY if settings.snapshot_interval is None else settings.snapshot_interval,
         dice=seeded if seed is not None else _calm,
+        in_order=seed is None,
     )
     player = _Player(stage, script)
     with stage.playing():

@@ -127,12 +127,13 @@ class Stage:
         plan: str = "",
         snapshots_every: float = SNAPSHOTS_EVERY,
         dice: Callable[[int, str], random.Random] = seeded,
+        in_order: bool = False,
     ) -> None:
         self.seed, self.plan = seed, plan or f"seed {seed}"
         self.policy = policy or Policy()
         self.snapshots_every = snapshots_every
         self.rng = dice(seed, "world")
-        self.loop = StageLoop(dice(seed, "order"), self._after)
+        self.loop = StageLoop(dice(seed, "order"), self._after, in_order=in_order)
         self.context = copy_context()
         self.trace = Trace(self.loop.time)
         self.judge = Judge(self)

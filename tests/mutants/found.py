@@ -3014,4 +3014,11 @@ FOUND = (
         "if False:\n",
         "tests/etcd/test_datadir.py::test_a_pledge_that_a_killed_agent_has_not_synced_is_on_the_disk_before_the_next_one_tells_of_it",
     ),
+    mutant(
+        "found: a calm world throws dice for its callbacks",
+        "eco/sim/script_stage.py",
+        "in_order=seed is None",
+        "in_order=False",
+        "tests/sim/test_scenarios.py::test_a_transcript_does_not_change_with_the_callbacks_that_a_version_of_asyncio_adds",
+    ),
 )

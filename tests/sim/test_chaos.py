@@ -6,6 +6,7 @@ import logging
 import os
 import subprocess
 import sys
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import nullcontext
 from typing import TYPE_CHECKING
 
@@ -153,6 +154,7 @@ def test_a_seed_that_fails_is_told_with_no_more_than_the_faults_that_it_needs(
         return Played("", 1800.0, 1, 0, 1, 1)
 
     monkeypatch.setattr(sys, "argv", ["eco.sim", "--seeds", "3"])
+    monkeypatch.setattr("eco.sim.__main__.ProcessPoolExecutor", ThreadPoolExecutor)  # not every Python forks
     monkeypatch.setattr("eco.sim.__main__.play", played)
     monkeypatch.setattr("eco.sim.__main__.shrunk", lambda plan: replace(plan, faults=plan.faults[:1]))
     monkeypatch.setattr(logging, "disable", lambda: None)

@@ -258,6 +258,7 @@ def test_so_it_is_where_the_copy_knows_their_names_from_voters_whose_volumes_are
 
 async def burn(stage: Stage, number: int) -> None:
     """An order is given while a quorum serves."""
+    await stage.for_seconds(1)  # the first sign of life would void it, and nothing be burnt
     await order(stage, number)
     await stage.until(lambda _: number in stage.judge.charters, WELL, "burnt")
 

@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+import asyncio
 from pathlib import Path
+from typing import Any
 
 import pytest
 from msgspec.structs import replace
@@ -27,6 +29,21 @@ def test_a_scenario_goes_as_it_is_written(file: Path) -> None:
 
     assert not played.because
     assert transcript(script, played) == recorded(text), "if it ought to: eco rehearse --update tests/scenarios/*.txt"
+
+
+def test_a_transcript_does_not_change_with_the_callbacks_that_a_version_of_asyncio_adds(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    """As Python 3.14 adds one to each future that is gathered."""
+    text, gather = next(file for file in SCENARIOS if file.stem == "one_survivor_of_three").read_text(), asyncio.gather
+
+    def with_one_more(*work: Any, **how: Any) -> object:
+        asyncio.get_running_loop().call_soon(lambda: None)
+        return gather(*work, **how)
+
+    monkeypatch.setattr(asyncio, "gather", with_one_more)
+
+    assert transcript(read(text), rehearse(read(text))) == recorded(text)
 
 
 def test_a_plan_of_the_chaos_plays_the_same_as_text() -> None:
