@@ -98,7 +98,7 @@ def _until(first: int, seconds: float) -> Iterator[int]:
 
 def _many(seeds: Iterator[int], processes: int) -> int:
     began, told = time.monotonic(), []
-    with ProcessPoolExecutor(processes, initializer=logging.disable) as pool:
+    with ProcessPoolExecutor(processes) as pool:
         waiting = {pool.submit(outcome, seed) for seed in islice(seeds, processes * AHEAD)}
         while waiting:
             done = next(as_completed(waiting))

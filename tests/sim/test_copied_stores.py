@@ -17,6 +17,7 @@ from tests.sim.stories import (
     destroy,
     founded,
     generations,
+    leader,
     leave_only,
     mount_late,
     order,
@@ -257,10 +258,12 @@ def test_so_it_is_where_the_copy_knows_their_names_from_voters_whose_volumes_are
 
 
 async def burn(stage: Stage, number: int) -> None:
-    """An order is given while a quorum serves."""
-    await stage.for_seconds(1)  # the first sign of life would void it, and nothing be burnt
+    """An order is given while a quorum serves, and its number burnt. The leader would not, were a sign of life to void
+    the order first."""
     await order(stage, number)
-    await stage.until(lambda _: number in stage.judge.charters, WELL, "burnt")
+    agent = leader(stage).agent
+    assert agent is not None
+    await agent.world.registry.burn(number, evidence="a quorum serves", nonce=stage.draw())
 
 
 def test_a_roster_that_is_history_is_not_missed_although_its_confirmation_is_there() -> None:
