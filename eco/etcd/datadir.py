@@ -39,7 +39,7 @@ from msgspec.structs import replace
 from eco.core.model import DATABASE, MEMBER, Data, Disk, Restored, Stamp
 from eco.errors import Bug, Corrupt, Unavailable
 from eco.etcd import asides, removals, wal
-from eco.etcd.durable import Durable, exists, explained, is_dir
+from eco.etcd.durable import Durable, exists, explained, is_dir, is_link
 from eco.etcd.holdings import Holdings, is_locked
 from eco.etcd.ids import founder_id
 from eco.etcd.volume import identity
@@ -324,7 +324,7 @@ class EtcdDirectory:
             if path.name == kept:
                 continue
             with explained(path):
-                is_tree = not path.is_symlink() and is_dir(path)
+                is_tree = not is_link(path) and is_dir(path)
             if not is_tree:
                 self._durable.remove(label, path)
                 continue

@@ -324,6 +324,14 @@ def test_what_was_set_aside_reaches_as_far_as_its_own_database(whose: str, reach
     assert [(aside.last_term, aside.last_index) for aside in data.look(running=False).aside] == [(2, reach)]
 
 
+def with_database_ahead(data: EtcdDirectory, name: str) -> None:
+    """A log of one entry, beside one database of this name, which has applied 25."""
+    data.stamp("test", OLD)
+    write_member(data.path, "a1", "c1")
+    (data.path / "member" / "snap" / "db").unlink()
+    (data.path / "member" / "snap" / name).write_bytes(database(25, members=(Member("a1", "a", ()),), term=2))
+
+
 def failing(data: EtcdDirectory, pattern: str = "snap/*db", code: int = errno.EIO) -> Callable[[int, int, int], bytes]:
     """`os.pread` of a disk that gives nothing of these files there: the databases."""
     pread, files = os.pread, [path.stat() for path in data.path.rglob(pattern)]
@@ -340,10 +348,7 @@ def failing(data: EtcdDirectory, pattern: str = "snap/*db", code: int = errno.EI
 def test_a_database_that_could_not_be_read_for_a_moment_is_read_again(
     name: str, data: EtcdDirectory, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    data.stamp("test", OLD)
-    write_member(data.path, "a1", "c1")
-    (data.path / "member" / "snap" / "db").unlink()
-    (data.path / "member" / "snap" / name).write_bytes(database(25, members=(Member("a1", "a", ()),), term=2))
+    with_database_ahead(data, name)
     with monkeypatch.context() as disk:
         disk.setattr(os, "pread", failing(data))
         assert data.look(running=False).last_index == 1
@@ -371,10 +376,7 @@ def test_a_sent_database_that_could_not_be_listed_for_a_moment_is_found(data: Et
 def test_an_old_database_that_could_not_be_read_for_a_moment_is_read_again(
     name: str, data: EtcdDirectory, monkeypatch: pytest.MonkeyPatch, *, restarts: bool
 ) -> None:
-    data.stamp("test", OLD)
-    write_member(data.path, "a1", "c1")
-    (data.path / "member" / "snap" / "db").unlink()
-    (data.path / "member" / "snap" / name).write_bytes(database(25, members=(Member("a1", "a", ()),), term=2))
+    with_database_ahead(data, name)
     data.set_aside("aside", "damaged", replace(THEN, generation=0))
     with monkeypatch.context() as disk:
         disk.setattr(os, "pread", failing(data))
@@ -390,10 +392,7 @@ def test_an_old_database_that_could_not_be_read_for_a_moment_is_read_again(
 def test_a_machine_that_is_short_of_memory_tells_of_no_shorter_data(
     name: str, data: EtcdDirectory, monkeypatch: pytest.MonkeyPatch, *, aside: bool
 ) -> None:
-    data.stamp("test", OLD)
-    write_member(data.path, "a1", "c1")
-    (data.path / "member" / "snap" / "db").unlink()
-    (data.path / "member" / "snap" / name).write_bytes(database(25, members=(Member("a1", "a", ()),), term=2))
+    with_database_ahead(data, name)
     if aside:
         data.set_aside("aside", "damaged", replace(THEN, generation=0))
 

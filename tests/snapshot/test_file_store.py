@@ -7,7 +7,6 @@ import os
 import signal
 import subprocess
 import sys
-import tempfile
 import threading
 import time
 from pathlib import Path
@@ -532,12 +531,11 @@ async def test_what_no_key_leads_through_is_not_looked_at(root: Path, name: str)
 
 @needs_two_users
 async def test_what_a_person_writes_as_root_the_agents_can_read() -> None:
-    with as_agent():
-        share = tempfile.TemporaryDirectory()  # those of pytest are closed to others
-        agents, persons = FileStore(Path(share.name)), FileStore(Path(share.name))
-        assert await agents.create("etcd/tls/1.json", b"first")
+    with agents_directory() as share:
+        agents, persons = FileStore(share), FileStore(share)
+        with as_agent():
+            assert await agents.create("etcd/tls/1.json", b"first")
 
-    with share:
         assert await persons.create("etcd/orders/2/1.json", b"order")
         await persons.replace("etcd/tls/1.json", b"amended")
 
