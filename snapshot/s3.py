@@ -409,7 +409,7 @@ class S3Store:
                 others.insert(0 if found["IsLatest"] else len(others), found)  # SeaweedFS tells an unversioned one last
             if not answer.get("IsTruncated"):
                 break
-            further = {"KeyMarker": answer["NextKeyMarker"], "VersionIdMarker": answer["NextVersionIdMarker"]}
+            further = self._further(answer, "KeyMarker", "VersionIdMarker")
         ours = {key: found for key, found in versions.items() if found[0]["Size"] != len(_FAREWELL)}  # the newest first
         self._keeps_versions |= any(found[0]["VersionId"] != _UNVERSIONED for found in versions.values())
         first = {key: found[-1] for key, found in ours.items() if not key.endswith(_POINTER)}
@@ -426,7 +426,15 @@ class S3Store:
                 yield found["Key"].removeprefix(self._bucket.prefix), found["Size"]
             if not answer.get("IsTruncated"):
                 return
-            further = {"ContinuationToken": answer["NextContinuationToken"]}
+            further = self._further(answer, "ContinuationToken")
+
+    def _further(self, page: Mapping[str, Any], *marks: str) -> dict[str, str]:
+        """What asks for the page behind this one."""
+        try:
+            return {mark: page[f"Next{mark}"] for mark in marks}
+        except KeyError as lack:
+            half = f"{self._bucket.where} gives half a list and does not say where it goes on (no {lack})"
+            raise Unavailable(f"{half}: upgrade that server") from lack
 
     def _at(self, name: str) -> str:
         return self._bucket.prefix + name

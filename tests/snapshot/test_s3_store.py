@@ -239,6 +239,15 @@ class S3UnderFaults:
                 await question
             proxy.faults.clear()
 
+    @pytest.mark.parametrize("about", ["list-type=2", "versions"])
+    async def test_half_a_list_that_does_not_say_where_it_goes_on_is_none(
+        self, store: Store, proxy: Proxy, about: str
+    ) -> None:
+        half = "<Result><IsTruncated>true</IsTruncated></Result>"
+        proxy.faults.append(Fault("GET", 200, body=half, about=about))
+        with pytest.raises(Unavailable, match="does not say where it goes on"):
+            await store.list("charters/")
+
     async def test_a_slow_server_is_waited_for_and_one_that_is_silent_is_not(
         self, place: Place, store: Store, proxy: Proxy
     ) -> None:
