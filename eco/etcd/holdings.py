@@ -25,7 +25,7 @@ from eco.etcd import bolt, salvage, wal
 from eco.etcd.durable import exists, explained, is_dir, is_link, is_shortage
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Mapping
+    from collections.abc import Callable, Iterator, Mapping
     from pathlib import Path
 
     from eco.core.model import Id
@@ -89,9 +89,9 @@ class Holdings:
         """Whether the directory has no more than a database to which nothing was applied, and a log without any entry,
         both sound: what a joiner leaves that reached nobody, or was sent nothing. Never what cannot be read."""
         with suppress(OSError, Unavailable, Corrupt):
-            paths = [self._path, *self._path.rglob("*")]
+            paths = list(_tree(self._path))
             files = {path.relative_to(self._path).as_posix() for path in paths if not is_dir(path)}
-            if any(path.is_symlink() for path in paths) or not all(map(_AT_FIRST.fullmatch, files)):
+            if any(map(is_link, paths)) or not all(map(_AT_FIRST.fullmatch, files)):
                 return False
             log = wal.read(self._path / "wal") if self.is_there() else wal.Log()
             read = bolt.read(self._database) if exists(self._database) else bolt.EMPTY
@@ -259,6 +259,14 @@ def has_lived(database: Path) -> bool:
         read = bolt.read(database)
         return read.consistent_index > 0 or read.revision > 1
     return database.stat().st_size > _YOUNGEST_DATABASE or b"consistent_index" in database.read_bytes()
+
+
+def _tree(path: Path) -> Iterator[Path]:
+    """It and all below it, links not followed. Raises `OSError`, as `sent_to` does."""
+    yield path
+    if is_dir(path) and not is_link(path):
+        for child in path.iterdir():
+            yield from _tree(child)
 
 
 def _is_bare(directory: Path) -> bool:

@@ -240,6 +240,17 @@ def test_whatever_lies_beside_a_log_without_entries_is_kept(data: EtcdDirectory,
     assert len(list(data.path.glob(f"eco/old/*/member/{more}"))) == 1
 
 
+@pytest.mark.parametrize("number", range(3))
+def test_a_directory_that_could_not_be_listed_is_not_taken_to_hold_nothing(data: EtcdDirectory, number: int) -> None:
+    data.stamp("test", MINE)
+    write(data.path / "member" / "snap" / "0000000000000009.snap.db", b"all that was acknowledged")
+
+    with stumbling(number, data.path / "member", ("listdir", "scandir")), suppress(Unavailable):
+        data.set_aside("aside", "rejoin", NEXT)
+
+    assert len(list(data.path.rglob("*.snap.db"))) == 1
+
+
 def test_a_database_that_cannot_be_read_is_not_taken_to_hold_nothing(data: EtcdDirectory) -> None:
     data.stamp("test", MINE)
     write(data.path / "member" / "snap" / "db", b"garbage")
