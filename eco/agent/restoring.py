@@ -351,16 +351,17 @@ class Restoring:
 
     async def _extracted(self, job: Job, member: Path, place: Path) -> extract.Extracted:
         """What a data set amounts to. Where its database is garbage, too old, or on a sector that cannot be read, its
-        log goes on from a snapshot."""
+        log goes on from a snapshot. Nothing is dropped for an I/O error, which may be any file's and may pass."""
         from eco.etcd.extract import How  # noqa: PLC0415 - as the tools
 
         try:
             own = await self._own(job, member, place)
         except (Corrupt, Unavailable) as fault:
             broken = isinstance(fault, Corrupt) or _is_io_error(fault)
-            if broken and (spared := await self._spared(job, member, place, job.loan, 0)):
-                return spared
-            raise
+            spared = await self._spared(job, member, place, job.loan, 0) if broken else None
+            if spared is None or (spared.dropped and _is_io_error(fault)):
+                raise
+            return spared
         loan = None if own.how is How.PART else job.loan  # the log has gone on, up to an entry that etcd dies of
         if own.kept_index >= own.last_index or (job.spares == () and loan is None):
             return own
@@ -368,8 +369,8 @@ class Restoring:
         return await self._spared(job, member, place, loan, own.kept_index) or await self._sound(job, member, place)
 
     async def _own(self, job: Job, member: Path, place: Path) -> extract.Extracted:
-        """What it amounts to with its own database. After an I/O error, which may be any file's and may pass, that is
-        tried once more: from a snapshot a damaged log does not lead as far."""
+        """What it amounts to with its own database. After an I/O error that is tried once more: only the database
+        tells of a log that has lost its tail."""
         try:
             return await self._sound(job, member, place)
         except Unavailable as fault:

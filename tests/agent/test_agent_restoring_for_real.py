@@ -245,20 +245,26 @@ async def test_work_that_has_filled_the_disk_leaves_room_for_the_stamp_that_give
             assert data.look(running=False).stamp.side is None
 
 
-async def made_ready(server: Server, etcd_binaries: Binaries, archive: Archive, snapshot: Snapshot) -> Restored:
-    """What comes of a dead server's data, which may go on from this snapshot."""
+async def made_ready(
+    server: Server, etcd_binaries: Binaries, archive: Archive, snapshot: Snapshot, tries: int = 1
+) -> Restored:
+    """What comes first of a dead server's data, which may go on from this snapshot."""
     data, side = claimed(server)
     worker = Restoring(data, archive, EtcdTools(etcd_binaries, 1000), now, lambda: None)
-    await worker.begin(Job(side, server.directory / "member", "a", server.at.peer_url, spares=(snapshot,)))
-    await wait_until(lambda: not worker.work.busy, 120, "it is made ready")
+    for _ in range(tries):
+        await worker.begin(Job(side, server.directory / "member", "a", server.at.peer_url, spares=(snapshot,)))
+        await wait_until(lambda: not worker.work.busy, 120, "it is made ready")
+        if not worker.work.failed:
+            break
     restored = data.look(running=False).restored
     data.close()
     assert restored is not None, worker.work
     return restored
 
 
-async def test_a_sound_database_is_not_given_up_for_one_io_error(
-    etcd_binaries: Binaries, addresses: Addresses, tmp_path: Path
+@pytest.mark.parametrize("errors", [1, 2])
+async def test_a_sound_database_is_not_given_up_for_io_errors(
+    etcd_binaries: Binaries, addresses: Addresses, tmp_path: Path, errors: int
 ) -> None:
     """From the snapshot, the log leads no further than to its damage."""
     (server,), client, stored = founders(etcd_binaries.etcd, addresses.several(1), tmp_path), EtcdClient(), Stored()
@@ -273,10 +279,10 @@ async def test_a_sound_database_is_not_given_up_for_one_io_error(
     await stored.close()
     spoil(server.directory / "member", flipped, "key/20")
 
-    with stumbling(0, server.directory / "eco/next/2/extracted", code=errno.EIO) as made:
-        restored = await made_ready(server, etcd_binaries, archive, snapshot)
+    with stumbling(0, server.directory / "eco/next/2/extracted", code=errno.EIO, times=errors) as made:
+        restored = await made_ready(server, etcd_binaries, archive, snapshot, tries=errors)
 
-    assert made
+    assert len(made) > errors
     assert restored.revision == revision
 
 

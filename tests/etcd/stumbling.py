@@ -18,9 +18,13 @@ if TYPE_CHECKING:
 
 @contextmanager
 def stumbling(
-    number: int, below: Path, calls: tuple[str, ...] = ("stat", "listdir", "scandir"), code: int = errno.ENOMEM
+    number: int,
+    below: Path,
+    calls: tuple[str, ...] = ("stat", "listdir", "scandir"),
+    code: int = errno.ENOMEM,
+    times: int = 1,
 ) -> Iterator[list[str]]:
-    """Of these calls of `os` about what is `below` a path, the one of this number (from 0) fails.
+    """Of these calls of `os` about what is `below` a path, the one of this number (from 0) fails, or `times` in a row.
 
     `open` is that of `io`, by which a `Path` is read. Gives those that were made.
     """
@@ -29,7 +33,7 @@ def stumbling(
     def call(real: Callable[..., object], path: object, *more: object, **how: object) -> object:
         if str(path).startswith(str(below)):
             made.append(real.__name__)
-            if len(made) == number + 1:
+            if number < len(made) <= number + times:
                 raise OSError(code, os.strerror(code))
         return real(path, *more, **how)
 

@@ -3021,4 +3021,11 @@ FOUND = (
         "in_order=False",
         "tests/sim/test_scenarios.py::test_a_transcript_does_not_change_with_the_callbacks_that_a_version_of_asyncio_adds",
     ),
+    mutant(
+        "found: entries are dropped for an I/O error",
+        "eco/agent/restoring.py",
+        " or (spared.dropped and _is_io_error(fault))",
+        "",
+        "tests/agent/test_agent_restoring_for_real.py::test_a_sound_database_is_not_given_up_for_io_errors",
+    ),
 )
