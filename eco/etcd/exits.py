@@ -55,6 +55,13 @@ _AGAIN = "execute job failed"
 """What 3.6 and later make of every panic while they apply (pkg/schedule): the one before it tells why."""
 _GO_DIES = re.compile(r"(?:panic|fatal error): (.+)")
 
+SHORTAGE = re.compile(
+    r"""out\ of\ memory | cannot\ (allocate|reserve)\b.*\bmemory | failed\ to\ reserve\ page\ summary\ memory
+    | newosproc | netpollinit | too\ many\ open\ files | resource\ temporarily\ unavailable""",
+    re.VERBOSE,
+)
+"""What Go's runtime and the system say of limits: provoked with `ulimit`, and Go's runtime/*.go."""
+
 STUMBLED = ("fault", "runtime error")
 """How the clause begins where Go has ended etcd over memory: a bug's doing, or a damaged database's."""
 
@@ -81,7 +88,8 @@ def judge(status: int | None, log: bytes, *, disk: str = "") -> tuple[Exit, str]
             return exit_, _clause(f"{_ADVICE.get(exit_, '')}{death.text}")
     if disk:
         return Exit.DISK, words
-    return (Exit.DAMAGED if death and _DAMAGED.search(death.text) else Exit.CRASHED), words
+    damaged = death and _DAMAGED.search(death.text) and not SHORTAGE.search(death.text)
+    return (Exit.DAMAGED if damaged else Exit.CRASHED), words
 
 
 class _Line(Struct, frozen=True):

@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING
 from eco.errors import Unavailable
 from eco.etcd import leash
 from eco.etcd.durable import explained
-from eco.etcd.exits import judge
+from eco.etcd.exits import SHORTAGE, judge
 from eco.etcd.flags import environment
 
 if TYPE_CHECKING:
@@ -31,12 +31,6 @@ _LAST_WORDS = 4 << 20
 """Bytes. Go says what it dies of first, and then the stack of every goroutine: 54 KB of an etcd that is idle."""
 _SIGNALLED = 128
 _ERROR = re.compile(r"^Error: (.*)", re.MULTILINE)
-_MACHINE = re.compile(
-    r"""out\ of\ memory | cannot\ (allocate|reserve)\b.*\bmemory | failed\ to\ reserve\ page\ summary\ memory
-    | newosproc | netpollinit | too\ many\ open\ files | resource\ temporarily\ unavailable""",
-    re.VERBOSE,
-)
-"""What Go's runtime and the system say of limits: provoked with `ulimit`, and Go's runtime/*.go."""
 
 
 @asynccontextmanager
@@ -67,7 +61,7 @@ def end(code: int, log: Path) -> tuple[Exit, str]:
     that it or its leash was killed, that it could not be run, or lacked what the machine has to give."""
     status = _SIGNALLED - code if code > _SIGNALLED else code
     exit_, words = judge(status, _last_words(log))
-    if code == leash.NOT_RUN or status < 0 or _MACHINE.search(words):
+    if code == leash.NOT_RUN or status < 0 or SHORTAGE.search(words):
         raise Unavailable(words)
     return exit_, words
 

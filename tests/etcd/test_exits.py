@@ -40,6 +40,7 @@ def log(*lines: str) -> bytes:
         (1, line("fatal", "discovery failed", "error validating peerURLs: member count is unequal"), Exit.CRASHED),
         (1, line("fatal", "discovery failed", "2a found data inconsistency with peers"), Exit.CRASHED),
         (2, "fatal error: runtime: out of memory", Exit.CRASHED),
+        (1, line("fatal", "failed to read WAL, cannot be repaired", "cannot allocate memory"), Exit.CRASHED),
         (1, line("fatal", "invalid downgrade; server version is lower than determined cluster version"), Exit.TOO_OLD),
         (1, line("fatal", "discovery failed", 'version "3.7.0" is not supported'), Exit.TOO_OLD),
     ],
