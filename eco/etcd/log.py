@@ -14,6 +14,8 @@ import shutil
 from contextlib import suppress
 from typing import TYPE_CHECKING
 
+from eco.etcd.durable import exists
+
 if TYPE_CHECKING:
     from pathlib import Path
 
@@ -37,6 +39,7 @@ class Log:
     def __init__(self, path: Path, relay: int | None) -> None:
         self._path = path
         self._relay = relay
+        self._measured = 0
         self._shown = self._size()
         self.start = self._shown
 
@@ -56,7 +59,7 @@ class Log:
         if self._size() > LARGEST:
             with suppress(OSError):  # the next look tries again
                 trim_log(self._path)
-                self.start = self._shown = 0
+                self.start = self._shown = self._measured = 0
 
     def last(self) -> bytes:
         """The end of what this etcd wrote."""
@@ -84,10 +87,10 @@ class Log:
             return file.read(count)
 
     def _size(self) -> int:
-        try:
-            return self._path.stat().st_size
-        except OSError:
-            return 0
+        """As it was last known: in a log that is taken for empty, what an earlier etcd died of is the next one's."""
+        with suppress(OSError):
+            self._measured = self._path.stat().st_size if exists(self._path) else 0
+        return self._measured
 
 
 def trim_log(path: Path) -> None:

@@ -229,7 +229,7 @@ class EtcdProcess:
             pid = find(self._data, self._lock_path)
         elif not (self._home / "etcd.pid").exists():
             pid = find_started((f"--data-dir={self._data}", *SIGNATURE))
-        return PidFile(pid, start_time(pid) or "", clock.now(), 0) if pid else None
+        return PidFile(pid, start_time(pid) or "", clock.now(), self._log.start) if pid else None
 
     # ------------------------------------------------------------ the process
 

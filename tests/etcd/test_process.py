@@ -690,6 +690,34 @@ def test_last_words_are_those_of_this_start(tmp_path: Path) -> None:
     assert log.last() == b"this etcd\n"
 
 
+async def test_an_etcd_is_not_judged_by_the_last_words_of_an_earlier_one_because_a_call_fails(node: Node) -> None:
+    child = node.child()
+    await child.start(("/bin/sh", "-c", "echo 'panic: crc mismatch'; exit 2", str(node.data)), ENVIRONMENT)
+    assert (await ended(child)).exit is Exit.DAMAGED
+
+    for number in range(12):
+        with stumbling(number, node.data / "eco" / "etcd.log", ("stat",)):
+            await child.start(fails(node, 3), ENVIRONMENT)
+            seen = await ended(child)
+
+        assert seen.exit is Exit.CRASHED
+
+
+@pytest.mark.skipif(sys.platform != "linux", reason="the process table is read from /proc")
+async def test_nor_is_one_that_was_found_without_its_pid_file(node: Node) -> None:
+    (node.data / "eco").mkdir(parents=True)
+    (node.data / "eco" / "etcd.log").write_text("panic: crc mismatch\n")
+    agent = Agent(node)
+    await node.serving()
+    agent.kill()
+    with stumbling(0, node.data / "eco" / "etcd.pid", ("open",)):
+        child = node.child()
+
+    os.kill(agent.etcd, signal.SIGKILL)
+
+    assert (await ended(child)).exit is Exit.CRASHED
+
+
 def test_a_log_that_cannot_be_written_does_not_stop_etcd(tmp_path: Path) -> None:
     log = Log(tmp_path / "missing" / "etcd.log", None)
 
