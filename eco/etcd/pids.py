@@ -2,7 +2,7 @@
 
 A pid alone names nothing: it is given again. A pid with its start time names one process, and its
 command line tells which data directory it works on. Read from /proc, or asked of `ps` where there is
-none. Where /proc cannot be read just now, that is `Unavailable`: a process is not gone for that.
+none. Where either cannot be asked just now, that is `Unavailable`: a process is not gone for that.
 """
 
 from __future__ import annotations
@@ -103,8 +103,10 @@ def _ps(pid: int, columns: str) -> str:
     ps = ["/bin/ps", "-ww", "-o", columns, "-p", str(pid)]
     try:
         return subprocess.run(ps, capture_output=True, text=True, errors="replace", timeout=5, check=False).stdout  # noqa: S603
-    except (OSError, subprocess.TimeoutExpired):
+    except (FileNotFoundError, PermissionError):
         return ""
+    except (OSError, subprocess.TimeoutExpired) as fault:
+        raise Unavailable(f"ps cannot be asked about process {pid}: {fault}") from fault
 
 
 def _has_open(process: Path, file: Path) -> bool:

@@ -1,10 +1,11 @@
-"""A machine on which a call of the file system fails now and then."""
+"""A machine on which a call of the system fails now and then."""
 
 from __future__ import annotations
 
 import errno
 import io
 import os
+import resource
 from contextlib import contextmanager
 from functools import partial
 from typing import TYPE_CHECKING
@@ -42,3 +43,14 @@ def stumbling(
             module = io if name == "open" else os
             machine.setattr(module, name, partial(call, getattr(module, name)))
         yield made
+
+
+@contextmanager
+def without_descriptors() -> Iterator[None]:
+    """This process can open nothing more."""
+    soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
+    resource.setrlimit(resource.RLIMIT_NOFILE, (0, hard))
+    try:
+        yield
+    finally:
+        resource.setrlimit(resource.RLIMIT_NOFILE, (soft, hard))

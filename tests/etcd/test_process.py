@@ -4,6 +4,7 @@ import asyncio
 import errno
 import fcntl
 import os
+import runpy
 import shutil
 import signal
 import subprocess
@@ -20,11 +21,12 @@ from msgspec.structs import replace
 from eco import clock
 from eco.core.model import Exit, Running, Setup, Stopped
 from eco.errors import Unavailable
+from eco.etcd import pids
 from eco.etcd.flags import SIGNATURE, EtcdSettings, FirstStart, argv, environment
 from eco.etcd.log import LARGEST, Log, trim_log
 from eco.etcd.pids import is_running, start_time
 from eco.etcd.process import EtcdProcess
-from tests.etcd.stumbling import stumbling
+from tests.etcd.stumbling import stumbling, without_descriptors
 from tests.support import Address, Addresses, wait_until, wait_until_sync
 
 if TYPE_CHECKING:
@@ -382,6 +384,16 @@ async def test_an_agent_that_cannot_tell_whether_etcd_runs_does_not_begin(node: 
             assert running(node.child()).pid == agent.etcd
 
     assert running(node.child()).pid == agent.etcd
+
+
+@pytest.mark.skipif(not Path("/bin/ps").exists(), reason="there is no ps")
+def test_without_proc_a_process_is_not_gone_because_ps_cannot_be_run() -> None:
+    with stumbling(0, Path("/proc"), ("stat",), errno.ENOENT):
+        asked_of_ps = runpy.run_path(pids.__file__)["start_time"]
+    assert asked_of_ps(os.getpid())
+
+    with pytest.raises(Unavailable, match="ps"), without_descriptors():
+        asked_of_ps(os.getpid())
 
 
 async def test_an_adopted_etcd_can_be_stopped(node: Node) -> None:
