@@ -8,6 +8,7 @@ is TLS its certificate has to say so, too, and no report is taken in clear text.
 from __future__ import annotations
 
 import asyncio
+import errno
 import json
 import logging
 from ssl import PROTOCOL_TLS_CLIENT, SSLCertVerificationError, SSLContext, SSLError
@@ -32,6 +33,9 @@ log = logging.getLogger(__name__)
 OK = 200
 BUSY = (408, 429, 500, 503)
 """Statuses with which an agent says that it has no report at this moment."""
+
+SHORTAGES = (errno.EMFILE, errno.ENFILE, errno.ENOMEM, errno.ENOBUFS, errno.EAGAIN)
+"""What this machine lacks, which says nothing of another."""
 
 STALE = 60
 """Seconds: an agent in quiet looks every `check-interval` and shows what it saw; an older page is no report."""
@@ -145,14 +149,19 @@ class HttpPeers:
 
 
 async def has_certificate(instance: Instance, deadline: float = 0.5) -> bool:
-    """Whether its agent shows one. We trust nobody here, so that whoever does is refused for it."""
+    """Whether its agent shows one. We trust nobody here, so that whoever does is refused for it.
+
+    Raises `Unavailable` where this machine cannot ask.
+    """
     try:
         async with asyncio.timeout(deadline):
             nobody = SSLContext(PROTOCOL_TLS_CLIENT)
             _, writer = await dial(instance.address, instance.status_port, ssl=nobody, ips=instance.ips)
     except SSLCertVerificationError:
         return True
-    except OSError:
+    except OSError as fault:
+        if fault.errno in SHORTAGES:
+            raise Unavailable(f"{instance.name} cannot be asked for its certificate: {reason(fault)}") from fault
         return False
     writer.transport.abort()
     return True

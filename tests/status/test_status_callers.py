@@ -18,6 +18,7 @@ from eco.status.client import request
 from eco.status.http import Limits, Request, serve
 from eco.status.peers import HttpPeers, has_certificate
 from eco.status.refusals import LINES, Refusals
+from tests.etcd.stumbling import without_descriptors
 from tests.papers import Papers
 from tests.status.wire import GOOD, PATIENCE, Echo, eventually, hear_out, serving, status
 from tests.status.worlds import NOW, page_of
@@ -319,6 +320,12 @@ async def test_a_node_with_a_certificate_is_known_by_who_has_none(cards: Cards) 
     assert not await has_certificate(Instance("a", "127.0.0.1", status_port=port), PATIENCE)
     async with serving(Echo()) as server:
         assert not await has_certificate(Instance("a", "127.0.0.1", status_port=server.port), PATIENCE)
+
+
+async def test_who_has_no_socket_to_ask_with_does_not_say_that_it_has_none(cards: Cards) -> None:
+    async with secured(api(), cards.server("a")) as port:
+        with pytest.raises(Unavailable, match="too many open files"), without_descriptors():
+            await has_certificate(Instance("a", "127.0.0.1", status_port=port), PATIENCE)
 
 
 async def test_who_takes_a_peers_name_without_its_certificate_wakes_nobody(cards: Cards) -> None:
