@@ -8,6 +8,7 @@ then hold up the agent's exit.
 from __future__ import annotations
 
 import asyncio
+import errno
 import os
 import socket
 import threading
@@ -106,7 +107,11 @@ async def addresses(host: str) -> tuple[str, ...]:
         _lookups[host] += 1
     loop = asyncio.get_running_loop()
     outcome: asyncio.Future[tuple[str, ...]] = loop.create_future()
-    threading.Thread(target=_look_up, args=(host, loop, outcome), name=f"look up {host}", daemon=True).start()
+    try:
+        threading.Thread(target=_look_up, args=(host, loop, outcome), name=f"look up {host}", daemon=True).start()
+    except RuntimeError as fault:  # the system gives no more threads
+        _ended(host)
+        raise OSError(errno.EAGAIN, f"no thread could be started to look up {host}") from fault
     return await outcome
 
 
@@ -130,12 +135,16 @@ def _look_up(host: str, loop: asyncio.AbstractEventLoop, outcome: asyncio.Future
     except OSError as refusal:
         fault = refusal
     finally:
-        with _lookups_lock:
-            _lookups[host] -= 1
-            if not _lookups[host]:
-                del _lookups[host]
+        _ended(host)
     with suppress(RuntimeError):  # the loop has ended; nobody waits
         loop.call_soon_threadsafe(_settle, outcome, found, fault)
+
+
+def _ended(host: str) -> None:
+    with _lookups_lock:
+        _lookups[host] -= 1
+        if not _lookups[host]:
+            del _lookups[host]
 
 
 def _settle(outcome: asyncio.Future[tuple[str, ...]], found: tuple[str, ...], fault: OSError | None) -> None:

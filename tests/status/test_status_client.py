@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import errno
 import socket
+import subprocess
 import sys
 import threading
 import time
@@ -143,6 +144,34 @@ async def test_every_address_of_a_name_is_tried() -> None:
     found = await addresses("localhost")
     assert set(found) <= {"127.0.0.1", "::1"}
     assert await addresses("127.0.0.1") == ("127.0.0.1",)
+
+
+NO_THREADS = """
+import asyncio, contextlib, resource
+from eco.status.dial import LOOKUPS_PER_NAME, addresses
+
+async def main():
+    await addresses("127.0.0.1")
+    soft, hard = resource.getrlimit(resource.RLIMIT_AS)
+    resource.setrlimit(resource.RLIMIT_AS, (1 << 20, hard))  # below what is in use: no stack can be had
+    for _ in range(LOOKUPS_PER_NAME):
+        try:
+            await addresses("localhost")
+        except OSError as fault:
+            print(fault)
+    resource.setrlimit(resource.RLIMIT_AS, (soft, hard))
+    await addresses("localhost")
+
+asyncio.run(main())
+"""
+
+
+@pytest.mark.skipif(sys.platform != "linux", reason="only there does the limit keep threads from starting")
+def test_a_name_is_looked_up_once_there_are_threads_again() -> None:
+    told = subprocess.run([sys.executable, "-c", NO_THREADS], capture_output=True, text=True, timeout=60, check=False)
+
+    assert told.returncode == 0, told.stderr
+    assert "no thread could be started to look up localhost" in told.stdout
 
 
 @pytest.mark.skipif(sys.platform != "linux", reason="needs more than one loopback address")
