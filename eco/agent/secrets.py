@@ -10,7 +10,7 @@ from contextlib import suppress
 from typing import TYPE_CHECKING
 
 from eco.errors import ConfigError, Unavailable
-from eco.etcd.durable import Durable
+from eco.etcd.durable import Durable, unless_passing
 from eco.tls.locking import OPEN, Lock
 
 if TYPE_CHECKING:
@@ -38,7 +38,13 @@ class Secrets:
 
     def held(self, name: str) -> str:
         """What this node knows without asking; "" when it never heard it, or cannot read its copy."""
-        with suppress(OSError):
+        with suppress(Unavailable):
+            return self._read(name)
+        return ""
+
+    def _read(self, name: str) -> str:
+        """As `held`, but raises `Unavailable` where the disk may give the copy at another try."""
+        with suppress(OSError), unless_passing(self.file(name)):
             return self.file(name).read_text(errors="replace")
         return ""
 
@@ -50,7 +56,7 @@ class Secrets:
         """Learn it, or share what `draw` gives. Raises as `Registry.look`."""
         shared = await self.registry.secret(name)
         if not shared:
-            shared = await self.registry.share(name, await _right(self.lock.shut(self.held(name) or draw())))
+            shared = await self.registry.share(name, await _right(self.lock.shut(self._read(name) or draw())))
         return await self._keep(name, shared)
 
     async def _keep(self, name: str, shared: str) -> str:

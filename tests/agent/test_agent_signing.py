@@ -12,10 +12,12 @@ from eco.agent import signing
 from eco.agent.secrets import Secrets
 from eco.config.access import JwtConfig
 from eco.core.model import Origin
+from eco.errors import Unavailable
 from eco.registry import Registry
 from eco.testing import MemoryStore
 from tests.core.worlds import voter
 from tests.etcd.servers import until
+from tests.etcd.stumbling import stumbling
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator
@@ -116,6 +118,16 @@ async def test_a_key_that_all_have_lost_is_followed_by_another(tmp_path: Path, s
     async with kept(nodes[0], patience=0.05), kept(nodes[1], patience=0.05):
         await has(nodes[0])
         await has(nodes[1], nodes[0].held(KEY))
+
+
+async def test_no_secret_is_drawn_in_the_place_of_one_that_could_not_be_read_once(tmp_path: Path) -> None:
+    await a_node("a", tmp_path, MemoryStore()).have(KEY, lambda: "the first")
+    node = a_node("a", tmp_path, MemoryStore())
+
+    with stumbling(0, node.file(KEY), ("open",)), suppress(Unavailable):
+        await node.have(KEY, lambda: "another")
+
+    assert await node.have(KEY, lambda: "another") == "the first"
 
 
 async def test_who_has_another_key_than_the_store_takes_that(tmp_path: Path, store: MemoryStore) -> None:
