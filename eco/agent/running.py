@@ -10,6 +10,7 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import logging
+import os
 import signal
 from datetime import UTC, datetime
 from functools import partial
@@ -38,6 +39,7 @@ from eco.core.sight import Known
 from eco.core.steps import MoveLeader, Stop
 from eco.core.view import View, view_of
 from eco.errors import ConfigError, Corrupt, Refused, Unavailable
+from eco.etcd.durable import exists, explained
 from eco.status.api import Asked, StatusApi
 from eco.status.asked import AclRequest, RecoverOutcome, RecoverRequest, SnapshotRequest, order_of
 from eco.status.callers import Callers
@@ -170,7 +172,8 @@ class Agent:
         if instance is None or not await self._have_certificate(instance):
             await self._world.child.stop(GRACE)  # one that ran already: nobody would look after it
             return OK
-        await signing.begin(self._jwt, self._shared, lived=(self._data.path / MEMBER).exists())
+        lived = os.path.exists(self._data.path / MEMBER)  # noqa: ASYNC240, PTH110 - who cannot tell draws no key
+        await signing.begin(self._jwt, self._shared, lived=lived)
         await self._serve(instance)
         log.info(
             "eco %s runs as %s of cluster %s, with etcd %s in %s.",
@@ -286,7 +289,8 @@ class Agent:
         mine, pause = self._world.credentials, 0.5
         while mine is not None:
             try:
-                lived = (self._data.path / MEMBER).exists()
+                with explained(self._data.path):
+                    lived = exists(self._data.path / MEMBER)
                 await mine.begin(self._names(instance), lived=lived, elder=self._elder)
             except (Unavailable, Refused, Corrupt) as trouble:
                 log.warning("This node has no certificate yet: %s. Trying again.", str(trouble).rstrip("."))
@@ -304,7 +308,7 @@ class Agent:
         without any is not looked at: that would stamp it."""
         world, looker, places = self._world, self._loop.looker, (MEMBER, "eco/old")
         try:
-            if not self._stop_asked.is_set() and any((self._data.path / place).exists() for place in places):
+            if not self._stop_asked.is_set() and any(exists(self._data.path / place) for place in places):
                 async with asyncio.timeout(AT_FIRST):
                     registry = Known(await world.registry.look())
                     disk, process = looker.look_at_disk(), world.child.look()

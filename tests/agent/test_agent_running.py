@@ -37,6 +37,7 @@ from eco.etcd.datadir import EtcdDirectory
 from eco.etcd.process import EtcdProcess
 from eco.testing import MemoryStore, Roll
 from tests.core.scenes import bare, scene, settled
+from tests.etcd.stumbling import stumbling
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -503,6 +504,22 @@ def test_a_first_start_waits_aloud_for_the_store_that_has_the_authority(
 
     assert run(dataclasses.replace(config, etcd=etcd, store=store, provider=told)) == OK
     assert "This node has no certificate yet: no route. Trying again." in lines(capsys)
+
+
+def test_a_node_with_data_keeps_its_authority_although_a_call_fails(config: Config) -> None:
+    etcd = dataclasses.replace(config.etcd, peer_transport_security=PeerTransportSecurity(auto_tls=True))
+    elsewhere = dataclasses.replace(etcd, data_dir=etcd.data_dir.with_name("another"))
+    assert run(dataclasses.replace(config, etcd=etcd, store=MemoryStore())) == OK
+    assert run(dataclasses.replace(config, etcd=elsewhere)) == OK
+    (etcd.data_dir / "member").mkdir()
+    trusted = etcd.data_dir / "eco" / "tls" / "ca-1.crt"
+    mine = trusted.read_text()
+
+    for number in range(4):
+        with stumbling(number, etcd.data_dir / "member", ("stat",)):
+            run(dataclasses.replace(config, etcd=etcd))
+
+        assert trusted.read_text() == mine
 
 
 def test_a_wrong_passphrase_ends_a_first_start_with_the_reason(
