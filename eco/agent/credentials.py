@@ -33,7 +33,7 @@ from eco.core.sight import Known
 from eco.core.view import view_of
 from eco.errors import ConfigError, Corrupt, Refused, Unavailable
 from eco.etcd.client import Tls
-from eco.etcd.durable import Durable, explained
+from eco.etcd.durable import Durable, exists, explained
 from eco.etcd.flags import Transport
 from eco.formats import dump, parse
 from eco.tls import contexts, leaf
@@ -172,11 +172,12 @@ def copies(home: Path) -> tuple[Authority, ...]:
 
 
 def left_behind(home: Path) -> Transport:
-    """For members, with the files of an agent that had certificates; without them where there are none."""
-    file, trusted = home / "node.pem", next(iter(sorted(home.glob("ca-*.crt"))), None)
-    if trusted is None or not file.exists():
+    """For members, with the files of an agent that had certificates, if there are any. Raises `OSError`."""
+    file = home / "node.pem"
+    trusted = sorted(path for path in home.iterdir() if path.match("ca-*.crt")) if exists(file) else []
+    if not trusted:
         return Transport()
-    return Transport(str(file), str(file), str(trusted), client_cert_auth=True, only=USER)
+    return Transport(str(file), str(file), str(trusted[0]), client_cert_auth=True, only=USER)
 
 
 def _spoke_tls(registry: RegistryView) -> bool:

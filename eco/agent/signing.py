@@ -13,6 +13,7 @@ import logging
 from typing import TYPE_CHECKING
 
 from eco.errors import Corrupt, Refused, Unavailable
+from eco.etcd.durable import exists
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -32,9 +33,9 @@ COMPARED = 600.0
 
 
 def flag(jwt: JwtConfig, directory: Path) -> str:
-    """The value of etcd's `auth-token`; "" for its default. `directory` holds the cluster's secrets."""
+    """The value of etcd's `auth-token`; "" for its default. `directory` holds the secrets. Raises `OSError`."""
     private = directory / name(jwt) if jwt.generate else jwt.private_key_file
-    if private is None or (jwt.generate and not private.exists()):
+    if private is None or (jwt.generate and not exists(private)):
         return ""
     public = f",pub-key={jwt.public_key_file}" if jwt.public_key_file else ""
     return f"jwt,sign-method={jwt.sign_method},priv-key={private}{public},ttl={round(jwt.ttl * 1000)}ms"

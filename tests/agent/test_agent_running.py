@@ -17,6 +17,7 @@ from msgspec.structs import replace
 from eco.agent import address, running
 from eco.agent.assembly import assemble, client_url, names, settings
 from eco.agent.running import OK, TRY_AGAIN, WRONG_CONFIG, run, waits
+from eco.config.access import JwtConfig
 from eco.config.model import (
     ClientTransportSecurity,
     Config,
@@ -30,6 +31,7 @@ from eco.core.decision import Situation
 from eco.core.model import Cluster, Group, Instance, Member, MemberStatus, News, Presence, Running, Standing
 from eco.core.policy import Policy
 from eco.core.sight import Known
+from eco.core.speech import Speech
 from eco.core.view import View
 from eco.errors import ConfigError, Corrupt, Refused, Unavailable
 from eco.etcd import bolt
@@ -459,6 +461,20 @@ def test_etcd_listens_and_is_found_where_the_provider_lists_me(config: Config) -
     assert told.listen_peer_urls == told.advertise_peer_urls == ("http://10.0.0.1:2",)
     assert told.metrics_urls == ("http://10.0.0.1:2381",)
     assert (told.heartbeat_ms, told.election_ms) == (100, 1000)
+
+
+def test_etcd_gets_no_other_settings_because_a_call_fails(config: Config, instance: Instance) -> None:
+    jwt, home = JwtConfig(sign_method="ES256", generate=True), config.etcd.data_dir / "eco"
+    config = dataclasses.replace(config, etcd=dataclasses.replace(config.etcd, jwt_auth_token_config=jwt))
+    for name in ("secrets/jwt-es256", "tls/ca-1.crt", "tls/node.pem"):
+        (home / name).parent.mkdir(parents=True, exist_ok=True)
+        (home / name).touch()
+    turning_off = Speech(secure=True, certificates=True)
+    right = settings(config, instance, members=turning_off)
+
+    for number in range(8):
+        with stumbling(number, config.etcd.data_dir), contextlib.suppress(Unavailable):
+            assert settings(config, instance, members=turning_off) == right
 
 
 def test_etcd_may_listen_elsewhere_than_it_is_found(config: Config) -> None:
