@@ -32,7 +32,7 @@ from eco.errors import ConfigError, Corrupt, EcoError, Problem, Unavailable
 from eco.etcd import flags, install
 from eco.etcd.client import EtcdClient, Login, Tls
 from eco.etcd.datadir import EtcdDirectory
-from eco.etcd.durable import explained
+from eco.etcd.durable import exists, explained
 from eco.etcd.flags import EtcdSettings, Transport
 from eco.etcd.process import EtcdProcess
 from eco.etcd.rewriting import rewrite
@@ -225,8 +225,8 @@ def settings(
 
 
 def present(directory: Path) -> Path:
-    """The directory, or the nearest above it that is there."""
-    return next(path for path in (directory, *directory.parents) if path.exists())
+    """The directory, or the nearest above it that is there. Raises `OSError`."""
+    return next(filter(exists, (directory, *directory.parents)))
 
 
 def quota(etcd: EtcdConfig) -> int:

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING
 import pytest
 from msgspec.structs import replace
 
-from eco.cli.doctor import world
+from eco.cli.doctor import machine, world
 from eco.cli.doctor.finding import Mark
 from eco.config import load
 from eco.errors import Refused
@@ -20,7 +20,7 @@ from eco.testing import MemoryStore
 from eco.tls import issuing
 from snapshot.file import FileStore
 from tests.cli.conftest import FakeAgent, configure
-from tests.users import AGENT, needs_two_users
+from tests.users import AGENT, as_agent, needs_two_users
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -50,6 +50,20 @@ async def test_a_machine_that_has_everything_is_fine_and_stays_as_it_was(
     assert "are free on" in result.stdout
     assert [each for each in (tmp_path / "store").rglob("*") if each.is_file()] == []
     assert not (tmp_path / "data").exists()
+
+
+@needs_two_users
+def test_a_data_directory_below_one_that_is_closed_is_told(tmp_path: Path, addresses: Addresses) -> None:
+    """Debian's is `/var/lib/etcd/default`, and only etcd's user may look into `/var/lib/etcd`."""
+    config = load(configure(tmp_path, [FakeAgent("a", addresses.fresh())]))
+    tmp_path.chmod(0o700)
+    assert next(machine.disk(config)).mark is Mark.FINE
+
+    with as_agent():
+        (found,) = machine.disk(config)
+
+    assert found.mark is Mark.WRONG
+    assert "run this as the agent's user" in found.remedy
 
 
 async def test_beside_its_agent_the_doctor_does_not_mind_busy_ports(

@@ -60,9 +60,9 @@ def disk(config: Config) -> Iterator[Finding]:
     """The place of the data directory: whose it is, how much room it has, how fast it syncs."""
     from eco.agent.assembly import present, quota  # noqa: PLC0415 -- slow to import
 
-    directory = config.etcd.data_dir
-    place = present(directory)
+    place = directory = config.etcd.data_dir
     try:
+        place = present(directory)
         if not place.is_dir():
             yield wrong("data directory", f"{place} is a file", "move it away, or change eco.etcd.data-dir")
             return
