@@ -15,6 +15,7 @@ from eco.cli.argv import normalise, plain_run
 
 __all__ = ["main"]
 
+FAILED = 1
 INTERRUPTED = 130
 """The exit code of a command that Ctrl-C has ended, as shells have it."""
 
@@ -42,6 +43,11 @@ def main() -> int:
         parser()(list(arguments), prog_name="eco")
     except KeyboardInterrupt:  # before the parser is there to handle it
         return INTERRUPTED
+    except OSError as fault:  # any path that a person names may be closed to that person
+        if fault.filename is None:
+            raise
+        sys.stderr.write(f"eco: {str(fault.filename)!r} cannot be used by user {os.geteuid()}: {fault.strerror}\n")
+        return FAILED
     return 0
 
 

@@ -7,6 +7,7 @@ import typer
 from eco.cli.console import fail, say, warn
 from eco.cli.options import DEFAULT, ConfigOption, configuration
 from eco.errors import EcoError
+from eco.etcd.durable import exists
 from eco.etcd.install import DEFAULT as DEFAULT_VERSION
 from eco.etcd.install import Binaries, find, install
 
@@ -41,7 +42,7 @@ def path(config: ConfigOption = DEFAULT) -> None:
 
     Exit code 1: there is none, and standard error says what to do about it.
     """
-    named = configuration(config).etcd.binary if config.exists() else None
+    named = configuration(config).etcd.binary if exists(config) else None
     try:
         binaries = find(str(named) if named else None)
     except EcoError as fault:

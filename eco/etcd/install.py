@@ -98,7 +98,7 @@ def find(configured: str | None) -> Binaries:
     named = configured or os.environ.get("ECO_ETCD_BIN_DIR")
     if named:
         path = Path(named).expanduser().absolute()
-        return _identify(path / "etcd" if path.is_dir() else path)
+        return _identify(path / "etcd" if os.path.isdir(path) else path)  # noqa: PTH112 - never raises
     faults = []
     for candidate in _candidates():
         try:
@@ -120,7 +120,8 @@ def cache() -> Path:
 def _candidates() -> Iterator[Path]:
     if on_path := shutil.which("etcd"):
         yield Path(on_path).absolute()
-    yield from (home / "etcd" for home in sorted(_cached(), key=_preference, reverse=True))
+    with suppress(OSError):  # the home may be another user's
+        yield from (home / "etcd" for home in sorted(_cached(), key=_preference, reverse=True))
 
 
 def _cached() -> Iterator[Path]:

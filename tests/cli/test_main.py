@@ -41,6 +41,19 @@ def test_a_wrong_configuration_ends_with_78_and_every_problem(tmp_path: Path, ar
     assert "eco.check-interval" in ended.stderr
 
 
+@pytest.mark.parametrize("arguments", [("explain",), ("etcd", "path", "--config")])
+def test_a_path_that_the_system_refuses_is_named_without_a_traceback(
+    tmp_path: Path, arguments: tuple[str, ...]
+) -> None:
+    """A name that is too long is refused to root, too, as a closed directory is to everybody else."""
+    path = tmp_path / ("x" * 300)
+
+    ended = run(*arguments, str(path))
+
+    assert (ended.returncode, "Traceback" in ended.stderr) == (1, False), ended.stderr
+    assert "File name too long" in ended.stderr
+
+
 def test_run_imports_neither_the_parser_nor_the_tables(tmp_path: Path) -> None:
     ended = run("run", "--config", str(tmp_path / "none.yaml"), python=("-X", "importtime"))
 

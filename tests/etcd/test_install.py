@@ -100,6 +100,16 @@ def test_of_the_cached_versions_the_default_is_taken_else_the_newest() -> None:
     assert find(None).etcd == default
 
 
+def test_a_place_that_cannot_be_looked_at_has_no_etcd(machine: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """As the cache in root's home, for an agent that has changed its user and kept its environment."""
+    refused = str(machine / ("x" * 300))
+    monkeypatch.setenv("XDG_CACHE_HOME", refused)
+
+    for named in (None, refused):
+        with pytest.raises(Unavailable, match="no etcd"):
+            find(named)
+
+
 def test_the_tools_beside_etcd_are_taken_else_those_of_path(machine: Path) -> None:
     home = etcd(machine / "home", "3.6.14").parent
     beside = program(home / "etcdctl", "")
