@@ -6,7 +6,12 @@
 
 from __future__ import annotations
 
+import errno
+import os
+
 from msgspec import Struct
+
+_OF_THE_MACHINE = tuple(map(os.strerror, (errno.EIO, errno.ENOMEM, errno.EMFILE, errno.ENFILE, errno.ESTALE)))
 
 
 class EcoError(Exception):
@@ -32,6 +37,11 @@ class ConfigError(EcoError):
         """Hold all `problems`, in file order."""
         super().__init__("\n".join(str(problem) for problem in problems))
         self.problems = problems
+
+    @property
+    def may_pass(self) -> bool:
+        """Whether the machine has failed to give a file, which may be right: an agent then exits with 75."""
+        return any(words in problem.hint for problem in self.problems for words in _OF_THE_MACHINE)
 
 
 class Unavailable(EcoError):

@@ -87,7 +87,7 @@ def run(config: Config, told: Sequence[int] = ()) -> int:
     except ConfigError as wrong:
         for problem in wrong.problems:
             log.error("%s", problem)  # noqa: TRY400 - a sentence, not a traceback
-        return WRONG_CONFIG
+        return TRY_AGAIN if wrong.may_pass else WRONG_CONFIG
     except Unavailable as trouble:
         log.error("%s", trouble)  # noqa: TRY400 - a sentence, not a traceback
         return TRY_AGAIN

@@ -27,7 +27,7 @@ def run(wanted: Run, told: Sequence[int] = ()) -> int:
         config = load(path)
     except ConfigError as fault:
         sys.stderr.write(f"eco: {complaint(path, fault)}\n")
-        return Exit.CONFIG
+        return Exit.LATER if fault.may_pass else Exit.CONFIG
     if wanted.log_level:
         config = replace(config, log=replace(config.log, level=wanted.log_level))
     gc.disable()  # all of what is imported stays: to look for garbage in it is an eighth of an agent's start

@@ -54,6 +54,14 @@ def test_a_path_that_the_system_refuses_is_named_without_a_traceback(
     assert "File name too long" in ended.stderr
 
 
+@pytest.mark.skipif(sys.platform != "linux", reason="needs a file that cannot be read for an I/O error")
+def test_a_configuration_that_the_machine_fails_to_read_is_worth_another_start() -> None:
+    ended = run("run", "--config", "/proc/self/mem")
+
+    assert "Input/output error" in ended.stderr
+    assert ended.returncode == 75
+
+
 def test_run_imports_neither_the_parser_nor_the_tables(tmp_path: Path) -> None:
     ended = run("run", "--config", str(tmp_path / "none.yaml"), python=("-X", "importtime"))
 
