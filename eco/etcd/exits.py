@@ -18,6 +18,8 @@ from eco.core.model import Exit
 
 LONGEST = 300
 """Characters of the last words."""
+_CAUSE = 60
+"""Of those, how many are kept of the end of a longer line: Go names the cause last, behind every caller and path."""
 
 _REMOVED = re.compile(
     r"the member has been permanently removed from the cluster|data-dir used by this member must be"
@@ -57,10 +59,12 @@ _GO_DIES = re.compile(r"(?:panic|fatal error): (.+)")
 
 SHORTAGE = re.compile(
     r"""out\ of\ memory | cannot\ (allocate|reserve)\b.*\bmemory | failed\ to\ reserve\ page\ summary\ memory
-    | newosproc | netpollinit | too\ many\ open\ files | resource\ temporarily\ unavailable""",
+    | newosproc | netpollinit | too\ many\ open\ files | resource\ temporarily\ unavailable
+    | couldn't\ find\ local\ name""",
     re.VERBOSE,
 )
-"""What Go's runtime and the system say of limits: provoked with `ulimit`, and Go's runtime/*.go."""
+"""What Go's runtime and the system say of limits: provoked with `ulimit`, and Go's runtime/*.go. The last is all
+that etcd says where it has seen its log, and fails to list it a moment later (`wal.Exist` drops the error)."""
 
 STUMBLED = ("fault", "runtime error")
 """How the clause begins where Go has ended etcd over memory: a bug's doing, or a damaged database's."""
@@ -144,4 +148,4 @@ def _name(number: int) -> str:
 def _clause(text: str) -> str:
     line = "".join(c if c.isprintable() else " " for c in text)
     line = " ".join(line.split())
-    return line if len(line) <= LONGEST else f"{line[: LONGEST - 1]}…"
+    return line if len(line) <= LONGEST else f"{line[: LONGEST - _CAUSE - 1]}…{line[-_CAUSE:]}"

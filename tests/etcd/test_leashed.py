@@ -17,6 +17,13 @@ if TYPE_CHECKING:
     from pathlib import Path
 
 GO_DIED = 2
+SEGMENT = "/var/lib/etcd/eco/next/2/extracted/copy/member/wal/0000000000000000-0000000000000000.wal"
+AT_LENGTH = (
+    '{"level":"fatal","msg":"failed to open WAL","error":"openAtIndex failed: [openAtIndex] openWALFiles failed: '
+    "[openWALFiles] fileutil.TryLockFile failed: "
+    rf'ofdTryLockFile failed to open \"{SEGMENT}\" (open {SEGMENT}: too many open files)"}}'
+)
+"""As 3.6.14 says it."""
 
 
 @pytest.mark.parametrize(
@@ -29,6 +36,8 @@ GO_DIED = 2
         "fatal error: runtime: netpollinit failed",
         '{"level":"fatal","msg":"failed to open database","error":"cannot allocate memory"}',
         "panic: open member/snap/db: too many open files",
+        pytest.param(AT_LENGTH, id="at length"),
+        r'{"level":"fatal","msg":"discovery failed","error":"couldn\u0027t find local name \"copy\" in the initial"}',
     ],
 )
 def test_what_the_machine_lacks_is_no_fault_of_the_data(tmp_path: Path, words: str) -> None:
