@@ -300,12 +300,24 @@ async def start_once(data: Path, database: Database, binaries: Binaries) -> None
     """See that etcd starts on a data directory, which was restored of `database` for nothing else.
 
     Pages can be sound and hold a record that etcd dies of. Raises `Corrupt` then, and `Unavailable` as `extract` does.
+    One end proves nothing: etcd takes a file that it fails to read for one that is not there.
     """
+    with suppress(Corrupt):
+        return await replay(data, 0, binaries=binaries, progress=lambda _: None)
+    await in_thread("moving files", _put_back, data / MEMBER / "snap")
     try:
         await replay(data, 0, binaries=binaries, progress=lambda _: None)
     except Corrupt as fault:
         await _control(fault, database, data / MEMBER, data, binaries)
         raise
+
+
+def _put_back(directory: Path) -> None:
+    """Give etcd the snapshots again that it has set aside (`loadSnap` in server/etcdserver/api/snap/snapshotter.go)."""
+    with explained(directory):
+        for path in sorted(directory.iterdir()):
+            if path.suffix == ".broken":
+                path.rename(path.with_suffix(""))
 
 
 async def _control(fault: Corrupt, database: Database, member: Path, into: Path, binaries: Binaries) -> None:

@@ -18,7 +18,7 @@ from msgspec.structs import replace
 from eco.core.model import Data
 from eco.errors import Corrupt, Unavailable
 from eco.etcd import bolt, install, leash, marks, pids, replay, tail, wal
-from eco.etcd.extract import Extracted, How, _told, _Work, extract, fullest
+from eco.etcd.extract import Extracted, How, _told, _Work, extract, fullest, start_once
 from eco.etcd.holdings import Holdings
 from eco.etcd.leashed import leashed
 from eco.etcd.marks import _mark
@@ -807,6 +807,17 @@ async def test_no_entry_is_dropped_because_the_disk_is_full_for_a_moment(bench: 
         await bench.extract(member)
 
     assert ended.type is Unavailable
+
+
+async def test_a_database_is_not_given_up_because_etcd_once_fails_to_read_what_was_restored(each: Bench) -> None:
+    """It sets a snapshot's file aside that it cannot read, whatever for, and dies of the lack of it."""
+    db, server = await killed(each, 3) / "snap" / "db", each.fresh()
+    await each.restore(db, server)
+    (file,) = (server.directory / "member" / "snap").glob("*.snap")
+    program = f'mkdir {each.home}/once && mv {file} {file}.broken; exec {each.binaries.etcd} "$@"'
+    stumbles = replace(each.binaries, etcd=script(each.home / "stumbles", program))
+
+    await start_once(server.directory, bolt.read(db), stumbles)
 
 
 async def test_a_listing_that_fails_once_costs_no_more_than_another_try(bench: Bench) -> None:
