@@ -188,7 +188,7 @@ class Loop:
         began = self.world.now()
         revival = await self._revival()
         news, self._news = self._news, False
-        o = self._seen = revival or await self.looker.look(self.intent, self._deadline(), urgent=news)
+        o = self._seen = self._heeding(revival or await self.looker.look(self.intent, self._deadline(), urgent=news))
         if isinstance(o.mine, Known) and o.mine.value.readable:
             self.pulse.served_at = o.now
         self.memory = self.cautions.recall(self.memory, o)
@@ -208,6 +208,11 @@ class Loop:
             self._failures = 0
             return False
         return await self._take(ticked, o, began)
+
+    def _heeding(self, o: Observation) -> Observation:
+        """The look, with a pause that was promised while it took its seconds. The end of one counts from the next look
+        on: this one may have read the disk in the middle of a person's work."""
+        return replace(o, intent=replace(o.intent, paused=True)) if self.intent.paused else o
 
     async def _revival(self) -> Observation | None:
         """The last look with my etcd's end in it, where that is enough to start it again at once.
@@ -267,7 +272,7 @@ class Loop:
         decision = ticked.decision
         if isinstance(decision.step, IRREVERSIBLE):
             began = self.world.now()
-            o = await self.looker.look(self.intent)
+            o = self._heeding(await self.looker.look(self.intent))
             ticked = self._tick(o)
             again = ticked.decision
             self.memory = again.memory  # of a quorum that was seen just now, say

@@ -465,6 +465,39 @@ async def test_a_paused_node_leaves_its_etcd_alone_until_it_is_resumed(site: Sit
         await wait_until(lambda: a.child.runs, SOON, "it starts")
 
 
+def is_paused(decision: Decision) -> bool:
+    return decision.situation is Situation.PAUSED
+
+
+async def test_an_etcd_that_a_person_stops_right_after_a_pause_is_not_started_by_the_look_under_way(site: Site) -> None:
+    await site.alive("ab")
+    a = site.nodes["a"]
+
+    def pause_and_stop_etcd() -> None:
+        site.meanwhile = lambda: None
+        a.loop.set_paused(paused=True)
+        a.child.end(Exit.CRASHED)
+
+    site.meanwhile = pause_and_stop_etcd
+    async with a.living():
+        await a.decides(is_paused, "it is paused")
+
+    assert not a.child.runs
+
+
+async def test_nothing_is_founded_by_a_node_that_was_paused_during_its_second_look(site: Site) -> None:
+    (a,) = site.add("a")
+
+    def pause_in_the_second_look() -> None:
+        site.meanwhile = lambda: a.loop.set_paused(paused=True)
+
+    a.on_show = once(s.Found, pause_in_the_second_look)
+    async with a.living():
+        await a.decides(is_paused, "it is paused")
+
+    assert (await a.world.registry.look()).charters == ()
+
+
 async def test_a_paused_node_promises_no_rewriting_that_would_come_as_a_surprise_once_it_is_resumed(site: Site) -> None:
     a = await asleep(site)
     a.loop.set_paused(paused=True)
