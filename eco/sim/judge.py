@@ -209,7 +209,8 @@ class Judge:
         steady = self._stage.loop.time() - began > STEADY
         # Where no read comes back in time a quorum cannot be told from none: an order or new addresses decide then.
         cause = self._ordered - self.charters.keys() or not all(map(cluster.at_home, cluster.running.values()))
-        unseen = step == "Freeze" and self._stage.network.slow and cause
+        unread = self._stage.network.slow or cluster.committed.term < cluster.term  # a leader that has yet to commit
+        unseen = step == "Freeze" and unread and cause
         if steady and not unseen:
             self.violated(f"I9: {machine.name} stops an etcd that takes part in a quorum, to {step}")
 
