@@ -198,6 +198,13 @@ def test_etcdctl_is_told_where_the_nodes_are(dev: DevCluster) -> None:
     assert dev.get("a") == "b"
 
 
+def test_etcdctl_works_beside_what_the_first_words_export(dev: DevCluster, monkeypatch: pytest.MonkeyPatch) -> None:
+    for name, value in calling.etcdctl_options(Home(dev.root)).items():
+        monkeypatch.setenv(f"ETCDCTL_{name.upper()}", value)
+
+    assert dev.run("etcdctl", "put", "a", "b") == "OK"
+
+
 def test_etcdctl_asks_only_the_node_that_is_named(dev: DevCluster, tmp_path: Path) -> None:
     one = calling.etcdctl_options(Home(dev.root))["endpoints"].split(",")[0]
 

@@ -2,6 +2,7 @@ from __future__ import annotations
 
 import asyncio
 import os
+import re
 import subprocess
 import sys
 from typing import TYPE_CHECKING
@@ -62,3 +63,17 @@ def test_where_every_node_was_terminated_a_recovery_asks_for_another(tmp_path: P
     ended = subprocess.run(argv, env=there, capture_output=True, text=True, timeout=60, check=False)
 
     assert (ended.returncode, ended.stderr) == (1, f"eco: {home.listing().shortfall}\n")
+
+
+def test_what_the_first_words_export_can_be_pasted_into_a_shell(tmp_path: Path) -> None:
+    home = Home(tmp_path / "My Projects")
+    home.papers.mkdir(parents=True)
+    group.write(home.group_file, home.found(1, "127.70.0.1"))
+    pasted = [
+        *re.findall(r"export .*", starting.preface(home)),
+        'printf "%s\\n" "$ETCDCTL_KEY" "$ECO_DEV_DIR" "$ECO_CONFIG"',
+    ]
+
+    ended = subprocess.run(["/bin/sh", "-c", "\n".join(pasted)], capture_output=True, text=True, check=False)
+
+    assert ended.stdout.splitlines() == [str(home.papers / "dev.key"), str(home.root), str(home.node("n1").config)]

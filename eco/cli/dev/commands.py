@@ -231,12 +231,15 @@ def etcdctl(context: typer.Context) -> None:
     home = _home(context, None)
     try:
         binary = ensure_etcd().etcdctl
-        given = {argument.partition("=")[0] for argument in context.args}  # etcdctl adds endpoints up
-        options = [f"--{name}={value}" for name, value in etcdctl_options(home).items() if f"--{name}" not in given]
+        told = etcdctl_options(home)
     except EcoError as fault:
         fail(str(fault))
     if binary is None:
         fail("there is no etcdctl beside the etcd that runs; `eco etcd install` brings both")
+    given = {argument.partition("=")[0] for argument in context.args}  # etcdctl adds endpoints up
+    options = [f"--{name}={value}" for name, value in told.items() if f"--{name}" not in given]
+    for name in told:  # etcdctl dies of a variable beside its flag
+        os.environ.pop(f"ETCDCTL_{name.upper()}", None)
     os.execv(binary, (str(binary), *options, *context.args))  # noqa: S606  # to become etcdctl is the point
 
 

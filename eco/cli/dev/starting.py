@@ -7,6 +7,7 @@ import signal
 import subprocess
 import sys
 import time
+from shlex import quote
 from typing import TYPE_CHECKING
 
 from eco.cli.console import say, warn
@@ -72,7 +73,7 @@ def preface(home: Home) -> str:
     instances = home.listing().instances
     names = ", ".join(f"{each.name} {each.address}" for each in instances)
     first = home.node(instances[0].name if instances else "NODE")
-    exports = [f"export ETCDCTL_{name.upper()}={value}" for name, value in etcdctl_options(home).items()]
+    exports = [f"export ETCDCTL_{name.upper()}={quote(value)}" for name, value in etcdctl_options(home).items()]
     return (
         f"Cluster in {home.root}: {names}\n"
         "  use it    eco dev etcdctl put a b, or any client with\n"
@@ -80,8 +81,8 @@ def preface(home: Home) -> str:
         + "  hurt it   eco dev kill|pause|wipe|terminate NODE, eco dev add\n"
         "  watch it  eco dev status, the page in a browser that it links to, and agent.log of each node\n"
         "  end it    eco dev stop, or Ctrl-C here; the data stays for the next `eco dev`\n"
-        f"From another directory: export ECO_DEV_DIR={home.root}\n"
-        f"eco doctor, top, tls and the like as a node: export ECO_CONFIG={first.config}\n"
+        f"From another directory: export ECO_DEV_DIR={quote(str(home.root))}\n"
+        f"eco doctor, top, tls and the like as a node: export ECO_CONFIG={quote(str(first.config))}\n"
     )
 
 
