@@ -7,6 +7,7 @@ read and ask, and leave the deciding to the agent.
 
 from __future__ import annotations
 
+import io
 import os
 import signal
 import sys
@@ -37,6 +38,8 @@ def main() -> int:
         return run(wanted, told)
     if arguments[:1] == ("snapshot",):
         _unwind_on(signal.SIGTERM, signal.SIGHUP)
+    if isinstance(sys.stdout, io.TextIOWrapper) and sys.stdout.encoding != "utf-8":
+        sys.stdout.reconfigure(errors="backslashreplace")  # as stderr does: no dash is worth a report
     try:
         from eco.cli.app import parser  # noqa: PLC0415  # 100 ms of parser that `run` must not pay
 

@@ -62,6 +62,16 @@ def test_a_configuration_that_the_machine_fails_to_read_is_worth_another_start()
     assert ended.returncode == 75
 
 
+@pytest.mark.parametrize("encoding", ["ascii", "latin-1"])
+def test_a_terminal_that_lacks_a_character_is_shown_the_rest(monkeypatch: pytest.MonkeyPatch, encoding: str) -> None:
+    monkeypatch.setenv("PYTHONIOENCODING", encoding)
+
+    ended = run("dev", "--help")
+
+    assert (ended.returncode, ended.stderr) == (0, "")
+    assert "Ctrl-C stops everything" in " ".join(ended.stdout.split())
+
+
 def test_run_imports_neither_the_parser_nor_the_tables(tmp_path: Path) -> None:
     ended = run("run", "--config", str(tmp_path / "none.yaml"), python=("-X", "importtime"))
 
