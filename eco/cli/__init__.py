@@ -11,6 +11,7 @@ import io
 import os
 import signal
 import sys
+from pathlib import Path
 
 from eco.cli.argv import normalise, plain_run
 
@@ -47,11 +48,23 @@ def main() -> int:
     except KeyboardInterrupt:  # before the parser is there to handle it
         return INTERRUPTED
     except OSError as fault:  # any path that a person names may be closed to that person
-        if fault.filename is None:
+        if fault.filename is not None:
+            sys.stderr.write(f"eco: {str(fault.filename)!r} cannot be used by user {os.geteuid()}: {fault.strerror}\n")
+        elif _is_nowhere():
+            sys.stderr.write("eco: the working directory was deleted: `cd` to one that exists\n")
+        else:
             raise
-        sys.stderr.write(f"eco: {str(fault.filename)!r} cannot be used by user {os.geteuid()}: {fault.strerror}\n")
         return FAILED
     return 0
+
+
+def _is_nowhere() -> bool:
+    """Whether the working directory was deleted, so that no relative path has a meaning."""
+    try:
+        Path.cwd()
+    except FileNotFoundError:
+        return True
+    return False
 
 
 def _unwind_on(*numbers: signal.Signals) -> None:

@@ -72,6 +72,18 @@ def test_a_terminal_that_lacks_a_character_is_shown_the_rest(monkeypatch: pytest
     assert "Ctrl-C stops everything" in " ".join(ended.stdout.split())
 
 
+@pytest.mark.parametrize("arguments", [("dev", "status"), ("check-config", "eco.yaml")])
+def test_a_working_directory_that_was_deleted_is_named_without_a_traceback(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, arguments: tuple[str, ...]
+) -> None:
+    monkeypatch.chdir(tmp_path)
+    tmp_path.rmdir()
+
+    ended = run(*arguments)
+
+    assert (ended.returncode, ended.stderr) == (1, "eco: the working directory was deleted: `cd` to one that exists\n")
+
+
 def test_run_imports_neither_the_parser_nor_the_tables(tmp_path: Path) -> None:
     ended = run("run", "--config", str(tmp_path / "none.yaml"), python=("-X", "importtime"))
 
