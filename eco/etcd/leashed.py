@@ -35,12 +35,12 @@ _ERROR = re.compile(r"^Error: (.*)", re.MULTILINE)
 
 @asynccontextmanager
 async def leashed(argv: Sequence[str], *, place: Path, log: Path, bulk: str = "") -> AsyncIterator[Process]:
-    """Run it in the directory `place`, its output appended to `log`; it is gone afterwards, and when we are.
+    """Run it in the directory `place`, its output alone in `log`; it is gone afterwards, and when we are.
     `bulk` is a pattern, below `place`, for a large file that it is to write without being in anybody's way.
 
     Raises `Unavailable` when it cannot be run.
     """
-    with explained(log), log.open("ab") as out:
+    with explained(log), log.open("wb") as out:
         process = await asyncio.create_subprocess_exec(
             *(sys.executable, "-I", "-S", leash.__file__, bulk, *argv),
             cwd=place,

@@ -33,8 +33,6 @@ async def rewrite(binaries: Binaries, data: Path) -> None:
     if tool is None:
         raise Unavailable(f"neither etcdutl nor etcdctl lies beside {binaries.etcd}, and nothing else does it")
     log, database = data / LOG, data / MEMBER / DATABASE
-    with explained(log):
-        log.unlink(missing_ok=True)
     with explained(database), database.open("r+b") as old:
         async with leashed((str(tool), "defrag", f"--data-dir={data}"), place=data, log=log, bulk=NEW) as process:
             code = await process.wait()

@@ -820,6 +820,22 @@ async def test_a_database_is_not_given_up_because_etcd_once_fails_to_read_what_w
     await start_once(server.directory, bolt.read(db), stumbles)
 
 
+async def test_nor_because_it_lacks_memory_at_the_second_start(bench: Bench) -> None:
+    db, server = await killed(bench, 3) / "snap" / "db", bench.fresh()
+    await bench.restore(db, server)
+    (file,) = (server.directory / "member" / "snap").glob("*.snap")
+    etcd = f'exec {bench.binaries.etcd} "$@"'
+    program = f"""
+        case "$*" in */control*) {etcd};; esac
+        mkdir {bench.home}/once && mv {file} {file}.broken && {etcd}
+        echo "fatal error: runtime: out of memory"; exit 2
+    """
+    short = replace(bench.binaries, etcd=script(bench.home / "short", program))
+
+    with pytest.raises(Unavailable, match="out of memory"):
+        await start_once(server.directory, bolt.read(db), short)
+
+
 async def test_a_listing_that_fails_once_costs_no_more_than_another_try(bench: Bench) -> None:
     member = await killed(bench, 20, UNWRITTEN)
     last = wal.read(member / "wal").last_index
