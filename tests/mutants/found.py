@@ -3028,4 +3028,11 @@ FOUND = (
         "",
         "tests/agent/test_agent_restoring_for_real.py::test_a_sound_database_is_not_given_up_for_io_errors",
     ),
+    mutant(
+        "found: the judge convicts an ordered freeze under a leader that has committed nothing",
+        "eco/sim/judge.py",
+        " or cluster.committed.term < cluster.term",
+        "",
+        "tests/sim/test_ordinary_life.py::test_an_order_is_carried_out_under_a_leader_that_cannot_commit_its_first_entry",
+    ),
 )

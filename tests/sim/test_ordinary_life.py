@@ -22,6 +22,7 @@ from tests.sim.stories import (
     founded,
     generations,
     leader,
+    order,
     played,
     serving,
     told,
@@ -362,6 +363,25 @@ def test_members_that_have_moved_and_confirm_no_read_in_time_recover_without_los
         await stage.until(healthy("ab"), WELL, "both serve")
 
     assert generations(told("ab", story)) == [1, 2]
+
+
+def test_an_order_is_carried_out_under_a_leader_that_cannot_commit_its_first_entry() -> None:
+    """Its follower hears it and gets no entries: no read comes back, and no write."""
+
+    async def story(stage: Stage) -> None:
+        cluster = serving(stage)
+        for process in cluster.running.values():
+            process.files.starved = True
+        leader(stage).kill_etcd()
+        await stage.for_seconds(60)
+        assert cluster.leads() is not None
+        assert cluster.committed.term < cluster.term
+
+        await order(stage, 2)
+
+        await stage.until(founded(2), WELL, "recovered")
+
+    told("ab", story)
 
 
 def test_a_machine_is_replaced_through_a_store_that_takes_a_second_for_everything() -> None:
