@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+import signal
 import subprocess
 import sys
 from pathlib import Path
@@ -12,6 +13,7 @@ import pytest
 from typer.main import get_command
 
 from eco import __version__
+from eco.cli import main
 from eco.cli.app import app
 
 if TYPE_CHECKING:
@@ -82,6 +84,22 @@ def test_a_working_directory_that_was_deleted_is_named_without_a_traceback(
     ended = run(*arguments)
 
     assert (ended.returncode, ended.stderr) == (1, "eco: the working directory was deleted: `cd` to one that exists\n")
+
+
+def test_a_snapshot_command_unwinds_when_it_is_told_to_end(monkeypatch: pytest.MonkeyPatch) -> None:
+    """In this process, as a mutant reaches no other; `test_snapshot.py` sends the signals to a real restore."""
+    monkeypatch.setattr(sys, "argv", ["eco", "snapshot", "--help"])
+    before = {number: signal.signal(number, signal.SIG_DFL) for number in (signal.SIGTERM, signal.SIGHUP)}
+    try:
+        with pytest.raises(SystemExit):
+            main()
+    finally:
+        handlers = {number: signal.signal(number, handler) for number, handler in before.items()}
+
+    for number, handler in handlers.items():
+        assert callable(handler)
+        with pytest.raises(SystemExit, match=str(128 + number)):
+            handler(number, None)
 
 
 def test_run_imports_neither_the_parser_nor_the_tables(tmp_path: Path) -> None:

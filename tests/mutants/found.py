@@ -2680,7 +2680,7 @@ FOUND = (
         "eco/cli/__init__.py",
         'arguments[:1] == ("snapshot",)',
         "False",
-        "tests/cli/test_snapshot.py::test_a_restore_that_is_told_to_end_leaves_nothing_behind",
+        "tests/cli/test_main.py::test_a_snapshot_command_unwinds_when_it_is_told_to_end",
     ),
     mutant(
         "found: strays: a late volume is not awaited while its store is down",
