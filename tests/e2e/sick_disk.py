@@ -25,6 +25,7 @@ from pathlib import Path
 SUPPORTED = Path("/proc/sys/kernel/seccomp/actions_avail")
 SECCOMP, FSYNC, FDATASYNC = {"x86_64": (317, 74, 75), "aarch64": (277, 82, 83)}.get(platform.machine(), (0, 0, 0))
 IOCTL, COPY_FILE_RANGE = {"x86_64": (16, 326), "aarch64": (29, 285)}.get(platform.machine(), (0, 0))
+PIDFD_OPEN = 434
 NO_NEW_PRIVS, SET_FILTER, NEW_LISTENER = 38, 1, 1 << 3
 ALLOW, ASK, REFUSE = 0x7FFF0000, 0x7FC00000, 0x00050000
 LOAD, IF_EQUAL, RETURN = 0x20, 0x15, 0x06
@@ -89,7 +90,7 @@ def keep_nothing_but(listener: int) -> None:
 
 def nurse(listener: int, patient: int, illness: Path) -> None:
     """Answer every question until the patient is gone."""
-    gone = os.pidfd_open(patient)
+    gone = ctypes.CDLL(None).syscall(PIDFD_OPEN, patient, 0)  # conda's Python has no `os.pidfd_open`
     while True:
         asked, _, _ = select.select([listener, gone], [], [])
         if gone in asked:
