@@ -11,7 +11,8 @@ import os
 
 from msgspec import Struct
 
-_OF_THE_MACHINE = tuple(map(os.strerror, (errno.EIO, errno.ENOMEM, errno.EMFILE, errno.ENFILE, errno.ESTALE)))
+PASSING = (errno.EIO, errno.ENOMEM, errno.EMFILE, errno.ENFILE, errno.ESTALE)
+"""Errors of the system that may be gone at another try, and say nothing of the file that was asked for."""
 
 
 class EcoError(Exception):
@@ -41,7 +42,7 @@ class ConfigError(EcoError):
     @property
     def may_pass(self) -> bool:
         """Whether the machine has failed to give a file, which may be right: an agent then exits with 75."""
-        return any(words in problem.hint for problem in self.problems for words in _OF_THE_MACHINE)
+        return any(os.strerror(code) in problem.hint for problem in self.problems for code in PASSING)
 
 
 class Unavailable(EcoError):

@@ -16,7 +16,7 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from eco.errors import Unavailable
+from eco.errors import PASSING, Unavailable
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
@@ -120,7 +120,7 @@ def unless_passing(path: Path) -> Iterator[None]:
     try:
         yield
     except OSError as fault:
-        if is_shortage(fault) or fault.errno in {errno.EIO, errno.ESTALE}:
+        if fault.errno in PASSING:
             raise Unavailable(_sentence(fault, path)) from fault
         raise
 
