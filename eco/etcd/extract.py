@@ -60,6 +60,10 @@ _DECIDED = re.compile(
 """An entry by which members decide on their cluster's version: `ClusterVersionSetRequest`, and what 3.5 writes. It is
 matched from its first byte on, as a client's value may hold anything."""
 
+_SETTLED, _HASTY = 4, Applying(election_ms=50)
+"""The entry by which an only voter has been added, elected and named, and has a version: from then on it demands its
+database at a start (`databaseFileMissing` in server/etcdserver/bootstrap.go). And how it gets there soon."""
+
 _logger = logging.getLogger(__name__)
 
 
@@ -304,7 +308,7 @@ async def start_once(data: Path, database: Database, binaries: Binaries) -> None
     """
     with suppress(Corrupt):
         return await replay(data, 0, binaries=binaries, progress=lambda _: None)
-    await in_thread("moving files", _put_back, data / MEMBER / "snap")
+    await in_thread("moving files", marks.put_back, data / MEMBER)
     try:
         await replay(data, 0, binaries=binaries, progress=lambda _: None)
     except Corrupt as fault:
@@ -312,16 +316,9 @@ async def start_once(data: Path, database: Database, binaries: Binaries) -> None
         raise
 
 
-def _put_back(directory: Path) -> None:
-    """Give etcd the snapshots again that it has set aside (`loadSnap` in server/etcdserver/api/snap/snapshotter.go)."""
-    with explained(directory):
-        for path in sorted(directory.iterdir()):
-            if path.suffix == ".broken":
-                path.rename(path.with_suffix(""))
-
-
 async def _control(fault: Corrupt, database: Database, member: Path, into: Path, binaries: Binaries) -> None:
-    """See that this etcd is of the right version and runs on other data, so that its end was the data's fault.
+    """See that this etcd is of the right version and starts again on other data, so that its end was the data's fault:
+    its words do not tell, as it takes a file that it cannot look at for one that is not there.
 
     Raises `Unavailable`.
     """
@@ -338,10 +335,11 @@ async def _control(fault: Corrupt, database: Database, member: Path, into: Path,
             raise Unavailable(f"a log of etcd 3.{newest} does not fit a database of 3.{oldest} ({fault}); {way_out}")
     home = into / "control"
     await in_thread("clearing", Durable().clear, "extract.control", home)
-    try:
-        await replay(home, 1, binaries=binaries, progress=lambda _: None)
-    except Corrupt as other:
-        raise Unavailable(f"etcd does not even run on an empty directory: {other}") from other
+    for what in ("an empty directory", "what it has written itself"):
+        try:
+            await replay(home, _SETTLED, binaries=binaries, applying=_HASTY, progress=lambda _: None)
+        except Corrupt as other:
+            raise Unavailable(f"etcd does not even run on {what}: {other}") from other
 
 
 def _log(member: Path, held: int) -> tuple[wal.Log, wal.End | None, int]:

@@ -37,6 +37,8 @@ _END = bytes(8)
 _SNAPSHOT = re.compile(r"[0-9a-f]{16}-[0-9a-f]{16}\.snap")
 """Its term and its index."""
 _NUMBER = rb"[\x80-\xff]*[\x00-\x7f]"
+_HEAD = re.compile(rb"\x08%b\x12%b" % (_NUMBER, _NUMBER))
+"""Of a snapshot's file: its checksum and the length of the rest."""
 _V2 = re.compile(rb"\x08\x00\x10%b\x18%b\x22%b\x08%b\x12" % ((_NUMBER,) * 4), re.DOTALL)
 """raftpb.Entry {1: normal, 2: term, 3: index, 4: etcdserverpb.Request {1: id, 2: method …}}. A request of today has
 its id elsewhere, and nothing in its second field."""
@@ -49,6 +51,31 @@ def snapshots(member: Path, most: int) -> dict[int, Path]:
     names = ((path, _SNAPSHOT.fullmatch(path.name)) for path in sorted((member / "snap").glob("*.snap")))
     found = {int(match[0][17:33], 16): path for path, match in names if match}
     return {index: path for index, path in found.items() if index <= most}
+
+
+def put_back(member: Path) -> bool:
+    """Give etcd the sound snapshots again that it has set aside as broken; whether there were any. It does that to
+    each which it fails to read, whatever for (`loadSnap` in server/etcdserver/api/snap/snapshotter.go).
+
+    Raises `Unavailable`.
+    """
+    found = False
+    with explained(member):
+        for path in sorted((member / "snap").iterdir()):
+            if path.name.endswith(".snap.broken") and _is_sound(path.read_bytes()):
+                path.rename(path.with_suffix(""))
+                found = True
+    return found
+
+
+def _is_sound(file: bytes) -> bool:
+    head = _HEAD.match(file)
+    return head is not None and file == _filed(file[head.end() :])
+
+
+def _filed(snapshot: bytes) -> bytes:
+    """snappb.Snapshot {1: crc, 2: data}."""
+    return fields(extend(0, snapshot)) + nested(2, snapshot)
 
 
 def leave_v2_behind(member: Path, before: str = "") -> None:
@@ -88,11 +115,10 @@ def rewind(copy: Path, end: wal.End, held: bolt.Database) -> wal.End:
     term = wal.term_at(copy / "wal", index)
     if not term or held.term not in {0, term}:
         raise Corrupt(f"the log does not go on from entry {index}")
-    # snappb.Snapshot {1: crc, 2: data} holds
     # raftpb.Snapshot {1: data, 2: metadata {1: ConfState {1: voters, 2: learners}, 2: index, 3: term}}
     state = b"".join(numeric(2 if _learns(member, held) else 1, int(member.id, 16)) for member in held.members)
     data = nested(1, _store(held)) + nested(2, nested(1, state) + numeric(2, index) + numeric(3, term))
-    (copy / "snap" / f"{term:016x}-{index:016x}.snap").write_bytes(fields(extend(0, data)) + nested(2, data))
+    (copy / "snap" / f"{term:016x}-{index:016x}.snap").write_bytes(_filed(data))
     return _mark(end, term, index)
 
 

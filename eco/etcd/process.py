@@ -36,7 +36,7 @@ from eco.etcd.durable import explained
 from eco.etcd.exits import STUMBLED, judge
 from eco.etcd.flags import SIGNATURE
 from eco.etcd.log import Log
-from eco.etcd.marks import DIES_OF_V2, leave_v2_behind
+from eco.etcd.marks import DIES_OF_V2, leave_v2_behind, put_back
 from eco.etcd.pids import find, find_started, is_running, lives, names, start_time
 from eco.etcd.rewriting import sweep
 from eco.formats import dump, parse
@@ -311,6 +311,9 @@ class EtcdProcess:
         exit_, words = (Exit.ASKED, "") if self._asked else judge(status, self._log.last(), disk=_trouble(self._data))
         if exit_ is Exit.CRASHED and words.startswith(STUMBLED) and (flaw := _flaw(self._data / MEMBER / DATABASE)):
             exit_, words = Exit.DAMAGED, f"{words}: {flaw}"
+        with suppress(Unavailable):
+            if exit_ is Exit.DAMAGED and put_back(self._data / MEMBER):
+                exit_, words = Exit.CRASHED, f"it had set a sound `.snap` file aside, which is back: {words}"
         self._fail(exit_, words, record.setup)
         with suppress(OSError):
             (self._home / "etcd.pid").unlink()

@@ -809,6 +809,21 @@ async def test_no_entry_is_dropped_because_the_disk_is_full_for_a_moment(bench: 
     assert ended.type is Unavailable
 
 
+async def test_no_entry_is_dropped_because_etcd_never_sees_a_database_that_is_there(each: Bench) -> None:
+    """So it ends where its `stat` of it fails, which it does not mind at its first start."""
+    member = await killed(each, 3, UNWRITTEN)
+    words = '{"level":"fatal","msg":"discovery failed","error":"database file (db) of the backend is missing"}'
+    program = f"""
+        for word; do case "$word" in --data-dir=*) data="${{word#*=}}";; esac; done
+        test -d "$data/member/wal" && echo '{words}' && exit 1
+        exec {each.binaries.etcd} "$@"
+    """
+    each.binaries = replace(each.binaries, etcd=script(each.home / "blind", program))
+
+    with pytest.raises(Unavailable, match="what it has written itself"):
+        await each.extract(member)
+
+
 async def test_a_database_is_not_given_up_because_etcd_once_fails_to_read_what_was_restored(each: Bench) -> None:
     """It sets a snapshot's file aside that it cannot read, whatever for, and dies of the lack of it."""
     db, server = await killed(each, 3) / "snap" / "db", each.fresh()

@@ -577,6 +577,29 @@ async def test_damaged_data_is_called_damaged(node: Node, harm: str) -> None:
     assert seen.exit is Exit.DAMAGED, seen
 
 
+@pytest.mark.parametrize(("more", "verdict"), [(b"", Exit.CRASHED), (b"rot", Exit.DAMAGED)])
+async def test_a_snapshot_that_etcd_calls_broken_is_damage_only_if_it_is(
+    node: Node, more: bytes, verdict: Exit
+) -> None:
+    """etcd calls so what it has failed to read once."""
+    child = node.child()
+    await child.start([*node.argv(), "--snapshot-count=1"], ENVIRONMENT)
+    node.pids.add(running(child).pid)
+    await node.serving()
+    snap = node.data / "member" / "snap"
+    await wait_until(lambda: any(snap.glob("*.snap")), 20, "etcd has made a snapshot")
+    await child.stop(10)
+    files = sorted(snap.glob("*.snap"))
+    for file in files:
+        file.write_bytes(file.read_bytes() + more)
+        file.rename(f"{file}.broken")
+
+    await child.start(("/bin/sh", "-c", "echo 'panic: wal: file not found'; exit 2", str(node.data)), ENVIRONMENT)
+
+    assert (await ended(child)).exit is verdict
+    assert {file.exists() for file in files} == {verdict is Exit.CRASHED}
+
+
 def damage(member: Path, harm: str) -> None:
     file = next((member / "wal").glob("*.wal")) if harm == "log" else member / "snap" / "db"
     content = bytearray(file.read_bytes())

@@ -3035,4 +3035,18 @@ FOUND = (
         "",
         "tests/sim/test_ordinary_life.py::test_an_order_is_carried_out_under_a_leader_that_cannot_commit_its_first_entry",
     ),
+    mutant(
+        "found: etcd is tried on an empty directory alone",
+        "eco/etcd/extract.py",
+        '("an empty directory", "what it has written itself")',
+        '("an empty directory",)',
+        "tests/etcd/test_extract.py::test_no_entry_is_dropped_because_etcd_never_sees_a_database_that_is_there",
+    ),
+    mutant(
+        "found: a snapshot's file that is broken is put back",
+        "eco/etcd/marks.py",
+        " and _is_sound(path.read_bytes())",
+        "",
+        "tests/etcd/test_process.py::test_a_snapshot_that_etcd_calls_broken_is_damage_only_if_it_is",
+    ),
 )
