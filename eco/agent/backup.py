@@ -97,8 +97,6 @@ LOOK = 60.0
 """Seconds that a listing of the store may take."""
 GLANCE = 10.0
 """Seconds that the final snapshot waits for a listing, which could only tell that it is needless."""
-TOLD = 1.0
-"""Seconds between two wake-ups of the loop that show how far a snapshot is."""
 
 
 def policies(config: SnapshotConfig) -> tuple[Schedule, Retention]:
@@ -120,14 +118,14 @@ def rhythm(schedule: Schedule, cluster: str) -> After:
 
 @dataclass
 class Backups:
-    """This node's snapshots. `changed` lets the loop look and show again, `wake` only lets it show; any snapshot may
-    take `least` seconds."""
+    """This node's snapshots. `changed` lets the loop look and show again. `progress` hears the share of a snapshot
+    that is done, which is not worth a look: that asks every member and every peer. Any may take `least` seconds."""
 
     world: World
     schedule: Schedule
     retention: Retention
     changed: Callable[[], None]
-    wake: Callable[[], None]
+    progress: Callable[[float], None] = lambda _: None
     least: float = LEAST
     _last: View | None = field(default=None, repr=False)
     _woken: asyncio.Event = field(default_factory=asyncio.Event, repr=False)
@@ -149,7 +147,6 @@ class Backups:
         self._owner_since: float | None = None
         self._saving: float | None = None
         self._limit: asyncio.Timeout | None = None
-        self._told_at = 0.0
         self._taken, self._duration = 0, 0.0
         self._failures, self._failed, self._trouble, self._denied = 0, 0, "", False
         self._failed_at, self._not_before, self._failed_saving = 0.0, 0.0, False
@@ -403,10 +400,8 @@ class Backups:
         )
 
     def _progress(self, came: int, size: int) -> None:
-        self._saving = min(came / size, 1.0) if size else 0.0
-        if self.world.now() - self._told_at >= TOLD:
-            self._told_at = self.world.now()
-            self.wake()
+        self._saving = round(min(came / size, 1.0), 3) if size else 0.0
+        self.progress(self._saving)
 
     async def _tidy(self, taken: Snapshot) -> None:
         """Delete what has served its time, now that another is `taken`. That this fails is told, and fails no
@@ -569,7 +564,7 @@ class Backups:
             due=round(due, 3) if self.schedule.on else None,
             overdue=self._missed() > 0,
             count=len(self._listed.snapshots) if self._listed is not None else None,
-            saving=round(self._saving, 3) if self._saving is not None else None,
+            saving=self._saving,
             taken=self._taken,
             duration=round(self._duration, 3) if self._taken else None,
             failures=self._failures,

@@ -16,6 +16,8 @@ from datetime import UTC, datetime
 from functools import partial
 from typing import TYPE_CHECKING
 
+from msgspec.structs import replace
+
 from eco import __version__
 from eco.agent import address, cautions, signing, watchdog
 from eco.agent.access import Access
@@ -129,7 +131,7 @@ class Agent:
             self._world,
             *policies(config.snapshot),
             changed=self._loop.has_news,
-            wake=self._loop.wake,
+            progress=self._show_progress,
         )
         self._upkeep = Chores(self._world, config.maintenance, LocalGauges(self._world, config), self._loop.has_news)
         self._certificates = Certificates(self._world.credentials, brought(config.etcd), self._address)
@@ -392,6 +394,11 @@ class Agent:
         )
         self._notices.seen(o, self._page)
         self._metrics.record(o, decision, seconds, alarms=len(self._page.alarms))
+
+    def _show_progress(self, share: float) -> None:
+        page = self._page
+        if page is not None and page.backup is not None and page.backup.saving is not None:
+            self._page = replace(page, backup=replace(page.backup, saving=share))
 
     # ------------------------------------------------------------ being asked
 

@@ -137,7 +137,7 @@ class Stage:
         self.news: list[str] = []
         self.registry = m.RegistryView(registry_id="r")
         world = replace(self.node.world, archive=self.archive, api=self.etcd, now=self.time.now, wall=self.time.wall)
-        self.backups = Backups(world, schedule, keep, changed=lambda: self.news.append("changed"), wake=lambda: None)
+        self.backups = Backups(world, schedule, keep, changed=lambda: self.news.append("changed"))
 
     def look(self, *peers: m.Report, names: str = "abc", leader: str = "b") -> m.Observation:
         members = tuple(m.Member(name, name, (f"http://{name}:2380",)) for name in names)

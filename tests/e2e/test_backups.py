@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import json
 import subprocess
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, suppress
 from datetime import datetime
 from itertools import pairwise
@@ -223,6 +224,27 @@ def test_when_nothing_changes_that_is_said_and_nothing_is_taken(new_fleet: Calla
 
     fleet["a"].etcd.put("news", "x")
     some(fleet, settled + 1)
+
+
+def test_how_far_one_has_come_is_shown_without_a_look_at_the_cluster(new_fleet: Callable[..., Fleet]) -> None:
+    """A look keeps every agent and every member busy, which clients feel."""
+    fleet = new_fleet("a", extra={"check-interval": "5s"})
+    node = fleet["a"]
+    fleet.start()
+    fleet.healthy(30)
+
+    def moves_between_two_looks() -> bool:
+        for number in range(16):
+            node.etcd.put(f"large/{number}", "x" * 1_000_000)
+        shown = set()
+        with ThreadPoolExecutor() as beside:
+            taken = beside.submit(node.ask, "snapshot")
+            while not taken.done():
+                page = node.status()
+                shown.add((page["uptime"], page["backup"]["saving"]))
+        return len(shown) > len({look for look, _ in shown})
+
+    eventually(moves_between_two_looks, 40, "the share that is done moves by itself")
 
 
 def test_old_ones_are_deleted_and_the_newest_kept(new_fleet: Callable[..., Fleet]) -> None:
