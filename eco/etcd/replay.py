@@ -121,6 +121,8 @@ def _argv(binaries: Binaries, data: Path, applying: Applying) -> list[str]:
 def _sockets(data: Path) -> Iterator[Path]:
     """A directory for our eyes only whose sockets have a path that is short enough: the data's, else one apart."""
     if len(os.fsencode(data)) <= _LONGEST_PATH:
+        with explained(data):
+            (data / "client:1").unlink(missing_ok=True)  # 3.4 does not, after an etcd that was killed
         yield data
         return
     with explained(data):

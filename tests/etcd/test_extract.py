@@ -6,9 +6,11 @@ import mmap
 import shutil
 import subprocess
 import sys
+import tempfile
 from collections import Counter
 from contextlib import suppress
 from functools import partial
+from pathlib import Path
 from typing import TYPE_CHECKING
 
 import pytest
@@ -32,7 +34,6 @@ from tests.support import wait_until, wait_until_sync
 
 if TYPE_CHECKING:
     from collections.abc import Callable
-    from pathlib import Path
 
 
 PAGE = mmap.PAGESIZE
@@ -822,6 +823,20 @@ async def test_no_entry_is_dropped_because_etcd_never_sees_a_database_that_is_th
 
     with pytest.raises(Unavailable, match="what it has written itself"):
         await each.extract(member)
+
+
+async def test_a_second_start_finds_no_socket_of_the_first(bench: Bench) -> None:
+    """etcd 3.4 would take its address for one in use."""
+    program = f'test -e client:1 && exit 1; exec {bench.binaries.etcd} "$@"'
+    strict = replace(bench.binaries, etcd=script(bench.home / "strict", program))
+    reached: list[int] = []
+
+    with tempfile.TemporaryDirectory() as short:
+        await replay.replay(Path(short), 1, binaries=strict, progress=lambda _: None)
+        with suppress(Unavailable):
+            await replay.replay(Path(short), 0, binaries=strict, progress=reached.append)
+
+    assert reached
 
 
 async def test_a_database_is_not_given_up_because_etcd_once_fails_to_read_what_was_restored(each: Bench) -> None:
