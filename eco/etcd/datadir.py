@@ -81,6 +81,8 @@ class EtcdDirectory:
         self._token_file = self._eco / "operator.token"
         self._lock: int | None = None
         self._drawn: Stamp | None = None
+        self._synced: Stamp | None = None
+        """The last stamp that is known to be on the disk, and not only to be read there."""
         self._next = self._eco / "next"
         self._old = self._eco / "old"
         self._holdings = Holdings(self._member)
@@ -106,22 +108,20 @@ class EtcdDirectory:
         self._sweep()
 
     def _sweep(self) -> None:
-        """Finish what was cut short: a pledge's way to the disk, a discarding. An agent begins without that, too."""
+        """Remove what a discarding that was cut short has left; an agent begins without it, too."""
         try:
             stamp = self._stamp()
             if stamp is not None:
-                if stamp.pledge is not None:
-                    self._durable.sync("open.pledge", self._eco)
                 self._clear("open.clear", stamp)
         except (Corrupt, Unavailable) as trouble:
-            _logger.warning("What was left unfinished in %s stays so: %s", self._eco, trouble)
+            _logger.warning("What is left in %s is not removed: %s", self._next, trouble)
 
     def close(self) -> None:
         """Let the directory go; idempotent."""
         if self._lock is not None:
             os.close(self._lock)
         self._holdings.forget()
-        self._lock, self._drawn, self._asides, self._device = None, None, {}, (-1, "")
+        self._lock, self._drawn, self._synced, self._asides, self._device = None, None, None, {}, (-1, "")
 
     @property
     def token(self) -> str:
@@ -156,6 +156,9 @@ class EtcdDirectory:
         except Corrupt as fault:
             self._holdings.check_links(used=True)  # without the stamp, a bare mount point passes for wiped
             raise Corrupt(f"{fault}; move that file away, and nothing else: the log tells whose data it is") from fault
+        if stamp is not None and stamp != self._synced and (stamp.pledge or self._synced or self._drawn):
+            self._durable.sync("look", self._eco)  # its writer's sync has failed, or its writer was killed before it
+        self._synced = stamp
         if not running:
             self._holdings.check_links(used=stamp is not None and stamp.started)
         data, found = self._holdings.look(running=running, whole=stamp is not None and stamp.pledge is not None)
@@ -191,6 +194,7 @@ class EtcdDirectory:
         """Replace the stamp durably."""
         self._check_same()
         self._durable.replace(label, self._stamp_file, dump(stamp))
+        self._synced = stamp
         self._drawn = None  # were the stamp deleted, the same incarnation would come back as one that never started
 
     def prepare(self, label: str) -> None:

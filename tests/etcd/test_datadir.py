@@ -369,7 +369,28 @@ def test_a_pledge_that_a_killed_agent_has_not_synced_is_on_the_disk_before_the_n
     disk = directory.look(running=False)
     directory.close()
 
-    assert (disk.stamp.pledge, effects) == (Pledge(4), ["open.pledge.sync"])
+    assert (disk.stamp.pledge, effects) == (Pledge(4), ["look.sync"])
+
+
+@pytest.mark.parametrize("restarts", [False, True])
+def test_a_pledge_whose_sync_fails_is_not_told_until_it_is_on_the_disk(tmp_path: Path, *, restarts: bool) -> None:
+    def disk(label: str) -> None:
+        if sick and label.endswith(".sync"):
+            raise OSError(errno.EIO, os.strerror(errno.EIO))
+
+    stamped(tmp_path)
+    directory, sick = EtcdDirectory(tmp_path, "a", disk), True
+    with pytest.raises(Unavailable):
+        directory.stamp("freeze", replace(MINE, pledge=Pledge(4)))
+    if restarts:
+        directory.close()
+
+    with pytest.raises(Unavailable, match="fails to read or write"):
+        directory.look(running=False)
+    sick = False
+
+    assert directory.look(running=False).stamp.pledge == Pledge(4)
+    directory.close()
 
 
 def test_a_power_cut_while_setting_aside_loses_no_data_and_is_made_good(tmp_path: Path) -> None:

@@ -3010,8 +3010,8 @@ FOUND = (
     mutant(
         "found: a pledge that was left is not synced",
         "eco/etcd/datadir.py",
-        "if stamp.pledge is not None:\n",
-        "if False:\n",
+        "(stamp.pledge or self._synced or",
+        "(self._synced or",
         "tests/etcd/test_datadir.py::test_a_pledge_that_a_killed_agent_has_not_synced_is_on_the_disk_before_the_next_one_tells_of_it",
     ),
     mutant(
