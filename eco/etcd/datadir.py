@@ -244,6 +244,7 @@ class EtcdDirectory:
 
     def side(self, number: int) -> Path:
         """The side directory of a claim, made anew: whatever was begun, for this claim or another, is discarded."""
+        self._check_same()
         self._clear("side.clear", None)
         self._durable.make("side.next", self._next)
         self._durable.make("side", self._next / str(number))
@@ -365,11 +366,11 @@ class EtcdDirectory:
         self.open()
 
     def _is_another(self) -> bool:
-        if self._lock is None:
+        if (lock := self._lock) is None:  # read once: `side` asks from a thread
             return False
         path = self._eco / "agent.lock"
         with explained(self._eco):
-            return not (exists(path) and os.path.samestat(path.stat(), os.fstat(self._lock)))
+            return not (exists(path) and os.path.samestat(path.stat(), os.fstat(lock)))
 
     def _check_same(self) -> None:
         """What was decided about one directory is not done to a volume that has been mounted over it since."""

@@ -709,7 +709,8 @@ def test_what_was_decided_about_one_directory_is_not_done_to_another_in_its_plac
     fill(data.path)
     (data.path / "eco").mkdir()
 
-    for effect in (partial(data.stamp, "test", MINE), partial(data.set_aside, "test", "rejoin", NEXT)):
+    effects = partial(data.stamp, "test", MINE), partial(data.set_aside, "test", "rejoin", NEXT), partial(data.side, 2)
+    for effect in effects:
         with pytest.raises(Unavailable, match="not the directory that was looked at"):
             effect()
 
