@@ -14,10 +14,10 @@ import sys
 from pathlib import Path
 
 from eco.cli.argv import normalise, plain_run
+from eco.cli.exits import Exit
 
 __all__ = ["main"]
 
-FAILED = 1
 INTERRUPTED = 130
 """The exit code of a command that Ctrl-C has ended, as shells have it."""
 
@@ -54,7 +54,7 @@ def main() -> int:
             sys.stderr.write("eco: the working directory was deleted: `cd` to one that exists\n")
         else:
             raise
-        return FAILED
+        return Exit.FAILED
     return 0
 
 
