@@ -26,7 +26,7 @@ def main() -> int:
     """Do what `sys.argv` asks; returns the exit code (or leaves through `SystemExit`)."""
     arguments = normalise(sys.argv[1:])
     wanted = plain_run(arguments, os.environ)
-    if wanted is not None:
+    if wanted is not None and (Path(wanted.config).is_absolute() or not _is_nowhere()):  # else it is told below
         if os.getpid() == 1:
             from eco.cli.init import step_aside  # noqa: PLC0415  # only containers need it
 

@@ -74,7 +74,7 @@ def test_a_terminal_that_lacks_a_character_is_shown_the_rest(monkeypatch: pytest
     assert "Ctrl-C stops everything" in " ".join(ended.stdout.split())
 
 
-@pytest.mark.parametrize("arguments", [("dev", "status"), ("check-config", "eco.yaml")])
+@pytest.mark.parametrize("arguments", [("dev", "status"), ("check-config", "eco.yaml"), ("run", "-c", "eco.yaml")])
 def test_a_working_directory_that_was_deleted_is_named_without_a_traceback(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, arguments: tuple[str, ...]
 ) -> None:
