@@ -7,10 +7,12 @@ read and ask, and leave the deciding to the agent.
 
 from __future__ import annotations
 
+import errno
 import io
 import os
 import signal
 import sys
+from contextlib import suppress
 from pathlib import Path
 
 from eco.cli.argv import normalise, plain_run
@@ -20,6 +22,7 @@ __all__ = ["main"]
 
 INTERRUPTED = 130
 """The exit code of a command that Ctrl-C has ended, as shells have it."""
+_NO_ROOM = (errno.ENOSPC, errno.EDQUOT, errno.EFBIG)
 
 
 def main() -> int:
@@ -48,14 +51,23 @@ def main() -> int:
     except KeyboardInterrupt:  # before the parser is there to handle it
         return INTERRUPTED
     except OSError as fault:  # any path that a person names may be closed to that person
-        if fault.filename is not None:
-            sys.stderr.write(f"eco: {str(fault.filename)!r} cannot be used by user {os.geteuid()}: {fault.strerror}\n")
-        elif _is_nowhere():
-            sys.stderr.write("eco: the working directory was deleted: `cd` to one that exists\n")
-        else:
+        if not (said := _sentence(fault)):
             raise
+        sys.stderr.write(f"eco: {said}\n")
+        if fault.errno in _NO_ROOM:
+            with suppress(OSError):  # or Python tries what is left of the output again, and ends with 120
+                sys.stdout.close()
         return Exit.FAILED
     return 0
+
+
+def _sentence(fault: OSError) -> str:
+    """What a person can do something about; "" for what looks like a fault of ours."""
+    if fault.filename is not None:
+        return f"{str(fault.filename)!r} cannot be used by user {os.geteuid()}: {fault.strerror}"
+    if fault.errno in _NO_ROOM:
+        return f"not all could be written: {fault.strerror}"
+    return "the working directory was deleted: `cd` to one that exists" if _is_nowhere() else ""
 
 
 def _is_nowhere() -> bool:

@@ -86,6 +86,21 @@ def test_a_working_directory_that_was_deleted_is_named_without_a_traceback(
     assert (ended.returncode, ended.stderr) == (1, "eco: the working directory was deleted: `cd` to one that exists\n")
 
 
+@pytest.mark.skipif(sys.platform != "linux", reason="needs /dev/full")
+@pytest.mark.parametrize("unbuffered", ["", "1"])
+@pytest.mark.parametrize("option", ["--version", "--help"])
+def test_output_that_finds_no_room_is_told_without_a_traceback(
+    monkeypatch: pytest.MonkeyPatch, option: str, unbuffered: str
+) -> None:
+    monkeypatch.setenv("PYTHONUNBUFFERED", unbuffered)
+    command = (sys.executable, "-P", "-m", "eco.cli", option)
+
+    with Path("/dev/full").open("wb") as full:
+        ended = subprocess.run(command, stdout=full, stderr=subprocess.PIPE, text=True, check=False, timeout=60)
+
+    assert (ended.returncode, ended.stderr) == (1, "eco: not all could be written: No space left on device\n")
+
+
 def test_a_snapshot_command_unwinds_when_it_is_told_to_end(monkeypatch: pytest.MonkeyPatch) -> None:
     """In this process, as a mutant reaches no other; `test_snapshot.py` sends the signals to a real restore."""
     monkeypatch.setattr(sys, "argv", ["eco", "snapshot", "--help"])
