@@ -10,6 +10,7 @@ from eco.cli.dev import control
 from eco.cli.dev.control import Order, Verb
 from eco.cli.dev.home import Home
 from eco.errors import EcoError
+from tests.users import agents_directory, as_agent, needs_two_users
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator
@@ -89,3 +90,18 @@ async def test_a_socket_left_by_a_dead_supervisor_is_replaced(home: Home) -> Non
         assert (await asyncio.to_thread(control.ask, home, Order(Verb.STATUS)))["ok"]
         server.close()
     assert not (home.root / control.NAME).exists()
+
+
+@needs_two_users
+async def test_a_working_directory_that_is_closed_to_me_is_in_nobodys_way(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """As after `sudo -u` in root's home."""
+    monkeypatch.chdir(tmp_path)
+
+    with agents_directory() as root, as_agent(), control.listener(Home(root)) as sock:
+        server = await control.serve(sock, perform)
+        answer = await asyncio.to_thread(control.ask, Home(root), Order(Verb.STATUS))
+        server.close()
+
+    assert answer["ok"]

@@ -1,7 +1,7 @@
 """How a second terminal talks to the supervisor: one line of JSON each way over a Unix socket.
 
 The socket lies in the cluster's directory, for its owner alone. The kernel limits a socket's path
-to about a hundred bytes, so both sides bind and connect from inside the directory.
+to about a hundred bytes, so both sides reach a longer one from inside the directory.
 """
 
 from __future__ import annotations
@@ -29,6 +29,7 @@ if TYPE_CHECKING:
 log = logging.getLogger(__name__)
 
 NAME = "control.sock"
+LONGEST_PATH = 100
 LINE = 1 << 16
 RECEIVE = 5.0
 """Seconds for a request to arrive."""
@@ -69,8 +70,7 @@ def listener(home: Home) -> Iterator[socket.socket]:
     path = home.root / NAME
     path.unlink(missing_ok=True)
     try:
-        with _inside(home.root):
-            server.bind(NAME)
+        _reach(server.bind, home)
         path.chmod(0o600)
         server.listen()
         yield server
@@ -100,8 +100,7 @@ def ask(home: Home, order: Order) -> dict[str, Any]:
     with socket.socket(socket.AF_UNIX, socket.SOCK_STREAM) as caller:
         caller.settimeout(PATIENCE)
         try:
-            with _inside(home.root):
-                caller.connect(NAME)
+            _reach(caller.connect, home)
             caller.sendall(dump(order))
             with caller.makefile("rb") as stream:
                 answer = json.loads(stream.readline() or b"{}")
@@ -131,6 +130,15 @@ async def _answer(reader: asyncio.StreamReader, perform: Perform) -> dict[str, A
         return {"ok": True, **await perform(parse(Order, line, "the order"))}
     except EcoError as fault:
         return {"ok": False, "said": str(fault)}
+
+
+def _reach(call: Callable[[str], None], home: Home) -> None:
+    """Bind or connect. By the whole path where that fits: there is no way back into a cwd that is closed to me."""
+    if len(os.fsencode(home.root / NAME)) <= LONGEST_PATH:
+        call(str(home.root / NAME))
+    else:
+        with _inside(home.root):
+            call(NAME)
 
 
 @contextmanager
