@@ -77,3 +77,12 @@ def test_what_the_first_words_export_can_be_pasted_into_a_shell(tmp_path: Path) 
     ended = subprocess.run(["/bin/sh", "-c", "\n".join(pasted)], capture_output=True, text=True, check=False)
 
     assert ended.stdout.splitlines() == [str(home.papers / "dev.key"), str(home.root), str(home.node("n1").config)]
+
+
+def test_a_directory_that_no_configuration_can_name_is_refused(tmp_path: Path) -> None:
+    home = Home(tmp_path / os.fsdecode(b"caf\xe9"))
+
+    with pytest.raises(EcoError, match="is not UTF-8"), home.hold():
+        starting.prepare(home, 1, "127.70.0.1", fresh=False, plain=False)
+
+    assert not any(tmp_path.iterdir())

@@ -152,7 +152,11 @@ class Home(Struct, frozen=True):
 
     @contextmanager
     def hold(self) -> Iterator[None]:
-        """Be the one supervisor of this directory. Raises `EcoError` when there is one."""
+        """Be the one supervisor of this directory. Raises `EcoError` when there is one, or can be none."""
+        try:
+            str(self.root).encode()
+        except UnicodeEncodeError as fault:
+            raise EcoError(f"{self.root} is not UTF-8, as a configuration has to be: name another --dir") from fault
         self.root.mkdir(mode=0o700, parents=True, exist_ok=True)
         descriptor = os.open(self.lock, os.O_RDWR | os.O_CREAT, 0o600)
         try:
