@@ -1,23 +1,27 @@
 from __future__ import annotations
 
+import errno
 import fcntl
+import json
 import os
 import signal
 import subprocess
 import sys
+from pathlib import Path
 from typing import TYPE_CHECKING
 
 import pytest
 
 from eco.cli.dev import processes
-from eco.cli.dev.home import NodeHome
+from eco.cli.dev.home import Home, NodeHome
 from eco.cli.dev.keeper import Keeper, read_identity
 from eco.cli.dev.processes import Identity
+from eco.cli.dev.supervisor import Supervisor
 from eco.errors import EcoError
+from tests.etcd.stumbling import stumbling
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
-    from pathlib import Path
 
 
 @pytest.fixture
@@ -77,3 +81,15 @@ def test_a_missing_pid_file_names_nobody(tmp_path: Path) -> None:
 async def test_a_kill_of_etcd_alone_that_finds_none_says_nothing_of_the_agent(tmp_path: Path) -> None:
     with pytest.raises(EcoError, match=r"n1: there is nothing to kill; its etcd does not run$"):
         await Keeper(NodeHome(tmp_path / "n1"), print).kill(agent=False)
+
+
+@pytest.mark.skipif(sys.platform != "linux", reason="needs /proc")
+async def test_a_supervisor_that_cannot_ask_about_a_process_ends_with_a_sentence(
+    tmp_path: Path, sleeper: subprocess.Popen[bytes]
+) -> None:
+    home = Home(tmp_path)
+    home.found(1, "127.70.0.1")
+    home.node("n1").pid.write_text(json.dumps(Identity.of(sleeper.pid)._asdict()))
+
+    with stumbling(0, Path("/proc"), ("open",), errno.ENFILE), pytest.raises(EcoError, match="open files"):
+        await Supervisor(home, lambda _: None).run()

@@ -54,6 +54,8 @@ class Supervisor:
                     await self._begin(instance.name)
                 await self._asked_to_stop.wait()
                 await self._end()
+        except ExceptionGroup as several:
+            raise several.exceptions[0] from several  # an `EcoError` is told as a sentence
         finally:
             await self._end()
 
