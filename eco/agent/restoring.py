@@ -49,6 +49,7 @@ _logger = logging.getLogger(__name__)
 
 FIRST_PAUSE, LONGEST_PAUSE = 2.0, 60.0
 """Seconds before what failed may be tried again."""
+_WAY_OUT = "if it lasts, stop eco there and copy the data to a sound disk, or move it away (docs/recovery.md)"
 SLACK = 128 << 20
 """Bytes that two fresh logs of etcd take."""
 BLOCK = 1 << 20
@@ -270,7 +271,8 @@ class Restoring:
             hopeless = {**self._work.hopeless, job.side.source: str(fault)}
             self._work = replace(self._work, busy=False, hopeless=hopeless)
         except (Unavailable, Refused) as trouble:
-            self.fail(job.side.number, job.side.source, trouble)
+            awaited = _is_io_error(trouble) and not isinstance(job.source, Snapshot)
+            self.fail(job.side.number, job.side.source, Unavailable(f"{trouble}; {_WAY_OUT}") if awaited else trouble)
         else:
             self._in_vain |= tried
             self._failures = 0

@@ -286,6 +286,26 @@ async def test_a_sound_database_is_not_given_up_for_io_errors(
     assert restored.revision == revision
 
 
+@needs_proc
+async def test_who_awaits_a_disk_that_fails_says_how_to_go_on(
+    etcd_binaries: Binaries, addresses: Addresses, tmp_path: Path
+) -> None:
+    (server,) = founders(etcd_binaries.etcd, addresses.several(1), tmp_path)
+    async with serving([server], EtcdClient()):
+        server.kill()
+    (data, side), member = claimed(server), server.directory / "member"
+    (member / "snap" / "db").unlink()
+    (member / "snap" / "db").symlink_to(EIO)
+    worker = Restoring(data, Archive(MemoryStore(), "k"), EtcdTools(etcd_binaries, 1000), now, lambda: None)
+
+    with closing(data):
+        await worker.begin(Job(side, member, "a", server.at.peer_url, spares=()))
+        await wait_until(lambda: not worker.work.busy, 60, "it was tried")
+
+    assert "fails to read or write" in worker.work.failed
+    assert "docs/recovery.md" in worker.work.failed
+
+
 async def test_what_a_log_gives_in_part_outlasts_a_snapshot_that_gives_no_more(
     etcd_binaries: Binaries, addresses: Addresses, tmp_path: Path
 ) -> None:
