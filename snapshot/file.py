@@ -56,8 +56,9 @@ LANES = 4
 LIMIT = 1 << 20
 """Bytes of an object that is read as a whole."""
 
-PART = 4 << 20
-"""Bytes of an upload that are written, and synced, at a time."""
+PART, LOCAL_PART = 4 << 20, 1 << 18
+"""Bytes of an upload that are written, and synced, at a time: to a server, for which each time takes round trips; and
+to a disk of this machine, where etcd's own syncs may wait behind them."""
 
 CHUNK = 1 << 20
 """Bytes of a download that are read at a time."""
@@ -122,8 +123,8 @@ class FileStore:
         """As `eco.ports.Store.upload`."""
         temporary = _temporary(self._root)
         try:
-            await self._ask("beginning an upload", partial(_begin, temporary))
-            async with contextlib.aclosing(portions(parts, PART)) as gathered:
+            part = await self._ask("beginning an upload", partial(_begin, temporary))
+            async with contextlib.aclosing(portions(parts, part)) as gathered:
                 async for portion in gathered:
                     await self._ask("uploading", partial(_append, temporary, portion))
             name = named(key())
@@ -344,15 +345,18 @@ def _doubt(root: Path, system: Path) -> str:
     return ""
 
 
-def _begin(temporary: Path) -> None:
-    """Make the temporary file, and remove those that were abandoned, by the file server's own clock."""
+def _begin(temporary: Path) -> int:
+    """Make the temporary file, and remove those that were abandoned, by the file server's own clock; the bytes to
+    write at a time. A file system without a block device has the major number 0 (Linux, admin-guide/devices.txt)."""
     _make(temporary.parent)
     temporary.touch(0o600, exist_ok=False)
-    latest = temporary.stat().st_mtime - ABANDONED
+    made = temporary.stat()
+    latest = made.st_mtime - ABANDONED
     for other in temporary.parent.iterdir():
         with contextlib.suppress(OSError):  # another node was faster, or may what we may not
             if other.stat().st_mtime < latest:
                 other.unlink()
+    return LOCAL_PART if os.major(made.st_dev) else PART
 
 
 def _append(temporary: Path, portion: bytes) -> None:

@@ -18,7 +18,7 @@ from hypothesis import strategies as st
 
 from eco.errors import Corrupt, Refused, Unavailable
 from eco.testing import Place, SharedStoreConformance
-from snapshot.file import ABANDONED, LANES, PART, FileStore, _doubt, _in_words, _link
+from snapshot.file import ABANDONED, LANES, LOCAL_PART, PART, FileStore, _doubt, _in_words, _link
 from tests.etcd.stumbling import stumbling
 from tests.small_disks import mounted, needs_mount, small_disk
 from tests.users import AGENT, agents_directory, as_agent, needs_two_users
@@ -153,6 +153,18 @@ async def test_an_upload_whose_file_was_taken_away_fails(root: Path) -> None:
     with pytest.raises(Unavailable, match="uploading: No such file"):
         await store.upload(robbed(), lambda: "backup")
     assert files(root) == []
+
+
+async def test_a_disk_of_this_machine_is_given_little_at_a_time_and_a_server_much(root: Path) -> None:
+    written: list[int] = []
+
+    async def watched() -> AsyncIterator[bytes]:
+        yield bytes(LOCAL_PART)
+        written.extend(file.stat().st_size for file in (root / ".tmp").iterdir())
+
+    assert await FileStore(root).upload(watched(), lambda: "backup")
+
+    assert written == [LOCAL_PART if os.major((root / "backup").stat().st_dev) else 0]
 
 
 async def parts(*several: bytes) -> AsyncIterator[bytes]:
