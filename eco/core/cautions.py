@@ -16,6 +16,7 @@ from eco.core.situation import disowned
 
 if TYPE_CHECKING:
     from eco.core.decision import Memory
+    from eco.core.model import Voter
     from eco.core.policy import Policy
     from eco.core.view import View
 
@@ -26,7 +27,7 @@ def cautioned(view: View, memory: Memory, policy: Policy) -> Cautions:
     return Cautions(
         stored=_stored(view, told),
         has_data=_has_data(view, told),
-        last_learners=tuple(sorted(map(view.name_of, view.learners))) if view.quorum_seen else told.last_learners,
+        last_learners=_last_learners(view, told),
         offered=_offered(view, told),
         elsewhere=(view.elsewhere or told.elsewhere) if view.charter is None else (),
         parted=apart.parted(view, memory),
@@ -51,6 +52,14 @@ def _has_data(view: View, told: Cautions) -> bool:
         return told.has_data
     seen = view.holding is not Holding.EMPTY if view.registry is not None else not view.blank
     return seen or (told.has_data and view.charter is None)
+
+
+def _last_learners(view: View, told: Cautions) -> tuple[Voter, ...]:
+    """Only its own agent tells a learner's volume, and may be silent at the last look."""
+    if not view.quorum_seen:
+        return told.last_learners
+    placed = {learner.member_id: learner for learner in told.last_learners if learner.volume}
+    return tuple(placed.get(learner.member_id, learner) for learner in view.records(view.learners))
 
 
 def _offered(view: View, told: Cautions) -> tuple[DataSet, ...]:

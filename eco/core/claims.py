@@ -26,6 +26,7 @@ from eco.core.survivors import (
     generation_told,
     is_forced,
     is_witness,
+    late_learners,
     ordered,
     passing,
     removals,
@@ -84,6 +85,7 @@ def obstacle_to_source(view: View, memory: Memory, policy: Policy) -> str:
         or _unfrozen(view)
         or _answering(view)
         or _removed(view, memory, policy)
+        or _late(view, memory, policy)
         or _unheard(view, memory, policy)
         or _fallen_silent(view, memory, policy)
         or _sign_of_life(view, memory, policy)
@@ -213,12 +215,21 @@ def _answering(view: View) -> str:
     return ""
 
 
+def _late(view: View, memory: Memory, policy: Policy) -> str:
+    """A learner's empty directory proves no more than a voter's, on another volume than that of its data."""
+    late = sorted(late_learners(view, memory.cautions.last_learners))
+    if not late or not _may_gain(view, memory, policy):
+        return ""
+    doubt = "whose log may be the longest, as it was a learner, on a volume that is not mounted"
+    return f"awaiting {listed(late)}, {doubt}; {or_lost(late[0], among=len(late))}"
+
+
 def _unheard(view: View, memory: Memory, policy: Policy) -> str:
     """A listed instance that does not report may hold a learner's log: it is given some time. One that was seen to be
     a learner is awaited as a voter is, unless the frozen logs prove that it has nothing more."""
     silent, waited = strangers(view), leaderless(view, memory)
     unheard = {*silent, *_leavers(view)} - view.inspected
-    learners = [name for name in memory.cautions.last_learners if name in unheard]
+    learners = sorted({v.name for v in memory.cautions.last_learners} & unheard)
     if learners and _may_gain(view, memory, policy):
         order = f"--lost {learners[0]}" if learners[0] in silent else "--yes"
         way_out = f"or say that it is lost: eco recover {order}"

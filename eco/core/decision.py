@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 from msgspec import Struct, field
 
-from eco.core.model import DataSet  # noqa: TC001 - cautions are read from a file by their types
+from eco.core.model import DataSet, Voter  # noqa: TC001 - cautions are read from a file by their types
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -60,8 +60,8 @@ class Cautions(Struct, frozen=True):
     """What the store was seen to have of a cluster, in words: its newest charter, else snapshots."""
     has_data: bool = False
     """Data of mine may lie somewhere: by the records as they were last read, or by what my directory has held since."""
-    last_learners: tuple[str, ...] = ()
-    """The names of the learners when a quorum was last seen to serve."""
+    last_learners: tuple[Voter, ...] = ()
+    """The learners when a quorum was last seen to serve, as a roster would have them: none does."""
     offered: tuple[DataSet, ...] = ()
     """What peers have last said that they hold, since a quorum was seen to serve."""
     elsewhere: tuple[str, ...] = ()

@@ -922,8 +922,8 @@ class Report(Struct, frozen=True):
     """The highest raft index of the newest generation that it has heard called committed in this outage."""
     unheard: tuple[DataSet, ...] = ()
     """What peers that are silent have told it that they hold, in this outage."""
-    last_learners: tuple[str, ...] = ()
-    """Who was a learner when it last saw a quorum serve."""
+    last_learners: tuple[Voter, ...] = ()
+    """Who was a learner when it last saw a quorum serve, and on which volume."""
     borrows: Loan | None = None
     """Whose database its log awaits, which goes on neither from its own nor from a snapshot."""
     lends: bool = False

@@ -171,13 +171,24 @@ def strangers(view: View) -> list[str]:
 
 def unmounted(view: View) -> set[str]:
     """The listed instances that tell of no data, while a voter on no record has neither turned up nor been removed:
-    any may be its node, with a volume that is late. Not the voters on record, nor whom a person has given up."""
-    told = {name: (r.holding, r.member_id) for name, r in view.reports.items()}
-    told[view.o.me] = (view.holding, view.my_id)
-    here = {member for holding, member in told.values() if holding.is_something}
-    if view.unrecorded <= {*view.recorded, *here, *removals(view, view.newest)}:
-        return set()
-    empty = {name for name, (holding, _) in told.items() if not holding.is_something}
+    any may be its node, with a volume that is late."""
+    told = [(view.holding, view.my_id), *((r.holding, r.member_id) for r in view.reports.values())]
+    here = {member for holding, member in told if holding.is_something}
+    return set() if view.unrecorded <= {*view.recorded, *here, *removals(view, view.newest)} else _dataless(view)
+
+
+def late_learners(view: View, remembered: Collection[Voter] = ()) -> set[str]:
+    """The listed instances that tell of no data, and not of the volume on which they were learners. Peers say which
+    that was: what such a node knew lies on it."""
+    told = (*remembered, *(v for r in view.reports.values() if not view.is_alien(r) for v in r.last_learners))
+    lasting = (v for v in told if v.volume and view.medium_of(v.name, v.medium) is not Medium.EPHEMERAL)
+    return {v.name for v in lasting if not (view.is_on_its_volume(v) or view.deleted(v))} & _dataless(view)
+
+
+def _dataless(view: View) -> set[str]:
+    """The listed instances that tell of no data; not the voters on record, nor whom a person has given up."""
+    held = {name: r.holding for name, r in view.reports.items()} | {view.o.me: view.holding}
+    empty = {name for name, holding in held.items() if not holding.is_something}
     known = {v.name for voters in view.voter_sets for v in voters} | view.named_lost
     return {name for name in empty - known if view.presence(name) is Presence.PRESENT}
 

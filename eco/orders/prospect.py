@@ -136,7 +136,7 @@ def _remembered(view: View) -> Memory:
     told = Cautions(
         committed=(view.newest, max((r.ever_committed for r in reports if r.newest == view.newest), default=0)),
         offered=tuple(each for r in reports for each in r.unheard),
-        last_learners=tuple(sorted({name for r in reports for name in r.last_learners})),
+        last_learners=tuple(each for r in reports for each in r.last_learners),
     )
     return replace(PATIENT, cautions=told)
 

@@ -11,7 +11,7 @@ from msgspec.structs import replace
 from eco.agent.cautions import AGAIN, NONE, on_disk
 from eco.config.model import Config, EtcdConfig, LogConfig, SnapshotConfig
 from eco.core.decision import Cautions, Memory
-from eco.core.model import MEMBER, DataSet, Group, Running
+from eco.core.model import MEMBER, DataSet, Group, Running, Voter
 from eco.core.policy import Policy
 from eco.testing import MemoryStore, Roll
 from tests.core.scenes import bare, mine, scene
@@ -25,7 +25,7 @@ HOLDING, WIPED = scene(mine(), {}), scene(bare(), {})
 TOLD = Cautions(
     stored="snapshots",
     has_data=True,
-    last_learners=("d",),
+    last_learners=(Voter("d", "d1", (), volume="uuid=1"),),
     offered=(DataSet("d", MEMBER, 3, "id", 2, 70),),
     elsewhere=("b",),
     orders={"nonce": True},

@@ -124,8 +124,8 @@ FOUND = (
     mutant(
         "found: a silent learner is not awaited",
         "eco/core/claims.py",
-        "if name in unheard]",
-        "if False]",
+        "last_learners} & unheard)",
+        "last_learners} & set())",
         f"{UNRECORDED}a_learner_that_reboots_is_awaited_where_the_logs_prove_nothing",
     ),
     mutant(
@@ -3048,5 +3048,19 @@ FOUND = (
         " and _is_sound(path.read_bytes())",
         "",
         "tests/etcd/test_process.py::test_a_snapshot_that_etcd_calls_broken_is_damage_only_if_it_is",
+    ),
+    mutant(
+        "found: a learner's late volume passes for wiped",
+        "eco/core/claims.py",
+        "        or _late(view, memory, policy)\n",
+        "",
+        "tests/sim/test_members_off_the_record.py::test_a_learner_whose_volume_is_late_is_awaited_until_given_up",
+    ),
+    mutant(
+        "found: a learner without its volume does not hear of it from peers",
+        "eco/core/survivors.py",
+        "if not view.is_alien(r) for v in r.last_learners",
+        "if False for v in r.last_learners",
+        "tests/sim/test_members_off_the_record.py::test_a_learner_whose_volume_is_late_hears_that_from_a_peer_and_restores_no_snapshot",
     ),
 )

@@ -177,10 +177,10 @@ def frozen(machine: Machine, number: int = 0) -> Callable[[Stage], bool]:
     return is_frozen
 
 
-async def lasting_learner(stage: Stage) -> Machine:
-    """A fourth machine, d, that has joined and stays a learner: the store is down from then on."""
+async def lasting_learner(stage: Stage, name: str = "d") -> Machine:
+    """A fourth machine that has joined and stays a learner: the store is down from then on."""
     stage.provider.desired = 4
-    learner = stage.add("d")
+    learner = stage.add(name)
     learner.start_agent()
     await stage.until(lambda _: learner.process is not None, WELL, "joined", every=INSTANT)
     stage.store.down = "503"

@@ -94,6 +94,75 @@ def test_a_learner_that_reboots_is_awaited_where_the_logs_prove_nothing(listed: 
     told("abc", story)
 
 
+async def ahead_as_a_learner(stage: Stage, name: str = "d") -> Machine:
+    """It has lost its power, and holds writes that the one voter lacks which is left. The store is down."""
+    await stage.for_seconds(20)
+    cluster, behind = serving(stage), followers(stage)[0]
+    learner = await lasting_learner(stage, name)
+    await stage.for_seconds(10)
+    isolate(stage, behind.name)
+    await stage.for_seconds(12)
+    await stage.until(lambda _: holds(learner, cluster.committed), WELL, "in step", every=INSTANT)
+
+    learner.lose_power()
+    destroy(stage, set(stage.machines) - {behind.name, name})
+    stage.network.heal()
+    return learner
+
+
+@pytest.mark.parametrize("returns", [True, False])
+def test_a_learner_whose_volume_is_late_is_awaited_until_given_up(*, returns: bool) -> None:
+    async def story(stage: Stage) -> None:
+        late = await ahead_as_a_learner(stage)
+        right = mount_late(late)
+        stage.store.recover()
+        await stage.for_seconds(LONG)
+        assert generations(stage) == [1]
+        assert "eco recover --lost d" in stage.scene()
+
+        if returns:
+            late.remount(right)
+        else:
+            await recover(stage, "d", "d")
+
+        await stage.until(founded(2), WELL, "recovered")
+        assert (stage.judge.charters[2].by == "d") is returns
+
+    told("abc", story, loses=not returns)
+
+
+def test_a_learner_whose_volume_is_late_hears_that_from_a_peer_and_restores_no_snapshot() -> None:
+    """It is the first by name, and all that it knew lies on that volume."""
+
+    async def story(stage: Stage) -> None:
+        late = await ahead_as_a_learner(stage, "a")
+        (voter,) = (machine for machine in stage.machines.values() if machine.process is not None)
+        right = mount_late(late)
+        voter.lose_power()
+        voter.volume.files = None
+        voter.power_on()
+        stage.store.recover()
+        await stage.for_seconds(2 * LONG)
+        assert generations(stage) == [1]
+
+        late.remount(right)
+
+        await stage.until(founded(2), WELL, "recovered")
+
+    told("bcd", story)
+
+
+def test_a_learner_that_was_wiped_is_not_awaited() -> None:
+    async def story(stage: Stage) -> None:
+        wipe(await ahead_as_a_learner(stage))
+
+        stage.store.recover()
+
+        await stage.until(founded(2), 60, "recovered")
+
+    told("abc", story, loses=True)
+
+
 async def promoted_by_hand(stage: Stage) -> Machine:
     """d, a voter of which no roster tells. One founder is left, which has heard of that, and lacks what d holds."""
     await stage.for_seconds(20)
