@@ -245,7 +245,8 @@ def test_an_order_leads_past_an_entry_that_every_etcd_dies_of(new_fleet: Callabl
     assert len(fleet.founded()) == 2
 
 
-def test_a_database_without_stamp_and_log_is_gone_on_from(new_fleet: Callable[..., Fleet]) -> None:
+@pytest.mark.parametrize("lost", ["all of it", "its head"])
+def test_a_database_without_stamp_and_log_is_gone_on_from(new_fleet: Callable[..., Fleet], lost: str) -> None:
     """Nothing but the members in it tells whose it is, and the only snapshot is of the birth."""
     fleet = new_fleet(extra=QUICK)
     a, b, c = fleet.nodes.values()
@@ -259,7 +260,11 @@ def test_a_database_without_stamp_and_log_is_gone_on_from(new_fleet: Callable[..
     eventually(lambda: b"the transaction before" in database.read_bytes(), WAITS, "that, too")
     power_off([c])
     destroy([a, b])
-    shutil.rmtree(c.data / "member" / "wal")
+    if lost == "all of it":
+        shutil.rmtree(c.data / "member" / "wal")
+    else:
+        with min((c.data / "member" / "wal").glob("*.wal")).open("r+b") as segment:
+            segment.write(bytes(512))
     shutil.rmtree(c.data / "eco")
     revive([a, b, c])
     eventually(lambda: "has lost its stamp and its log" in recover(a).stdout, 2 * WAITS, "the reason")
