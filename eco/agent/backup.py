@@ -632,7 +632,7 @@ class Backups:
         return max(self.least, size / PACE)
 
     def _owner(self, view: View) -> str:
-        return owner(view, saving=self.saving, failing=self.fails)
+        return owner(view, saving=self.saving, failing=self.fails or not self.schedule.on)
 
     def _urls(self, view: View) -> tuple[str, ...]:
         return (self.world.client_url(view.o.instance),) if view.o.instance is not None else ()

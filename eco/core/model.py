@@ -874,7 +874,7 @@ class Report(Struct, frozen=True):
     saving: bool = False
     """It is taking a snapshot."""
     save_fails: bool = False
-    """Its snapshots fail; another takes them."""
+    """Its snapshots fail, or it is set to take none; another takes them."""
     outdated: str = ""
     """The settings for which its etcd is to be started anew, once it is its turn."""
     renewing: bool = False

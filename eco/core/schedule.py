@@ -1,9 +1,9 @@
 """The schedule of snapshots: who takes the next one, and when (docs/design.md section 9).
 
 **Who** follows from what everybody sees: a voter that follows the leader and whose agent lives, first by
-name, one whose own attempts fail after all others, the leader only when nobody else is left; and while one is
-under way, whoever takes it. Where two nodes see different things for a moment, both may take one, which
-costs a little work and harms nobody. It is never a member whose data a comparison has put in doubt.
+name, one whose own attempts fail or that makes none after all others, the leader only when nobody else is left; and
+while one is under way, whoever takes it. Where two nodes see different things for a moment, both may take one,
+which costs a little work and harms nobody. It is never a member whose data a comparison has put in doubt.
 
 **When** follows from the store: the newest snapshot of this generation says when it was taken, whoever took it.
 So a handover neither skips nor doubles, nothing has to be remembered, and a generation that has none yet (after a

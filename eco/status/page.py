@@ -191,7 +191,7 @@ def compose(  # noqa: PLR0913 -- what the two values do not say, each by its nam
     report = _report(o, d, _holding(o, d, holding), volume=volume, waiting=waiting, serving=_serves(o, served_at))
     report = replace(report, told=told, authority=authority, unlocks=unlocks)
     if backup is not None:
-        report = replace(report, saving=backup.saving is not None, save_fails=backup.fails)
+        report = replace(report, saving=backup.saving is not None, save_fails=backup.fails or backup.due is None)
     return Page(
         report=report,
         state=_state(report),

@@ -6,6 +6,7 @@ import json
 from typing import TYPE_CHECKING
 
 import pytest
+from msgspec.structs import replace
 
 from eco.core.model import Presence
 from eco.sim.agent import CLUSTER
@@ -29,6 +30,7 @@ from tests.sim.test_reverts_and_more import off, on
 
 if TYPE_CHECKING:
     from eco.core.model import Snapshot
+    from eco.sim.machine import Machine
 
 
 def test_the_final_snapshot_outlasts_a_store_that_fails_for_some_seconds() -> None:
@@ -265,3 +267,42 @@ def test_nor_does_it_take_the_place_of_one_that_cannot_be_read() -> None:
         await said_after_all_disks_are_lost(stage)
 
     told("abc", story)
+
+
+def begin_without_snapshots(stage: Stage, machine: Machine) -> None:
+    """Its agent begins anew on a file that says `snapshot.interval: 0`, as no other's does."""
+    usual = stage.policy, stage.snapshots_every
+    stage.policy, stage.snapshots_every = replace(stage.policy, final_patience=0.0), 0.0
+    machine.kill_agent()
+    machine.start_agent()
+    stage.policy, stage.snapshots_every = usual
+
+
+def test_a_leader_that_takes_no_snapshots_is_not_left_alone_with_the_final_one() -> None:
+    async def story(stage: Stage) -> None:
+        await stage.for_seconds(60)
+        last = leader(stage)
+        begin_without_snapshots(stage, last)
+        await stage.for_seconds(100)
+
+        for follower in followers(stage):  # else the leader may hand over, and be the first to stop
+            follower.stop_agent()
+        await stage.for_seconds(1)
+        last.stop_agent()
+        await stage.for_seconds(LONG)
+        await stop_all(stage)
+
+        await said_after_all_disks_are_lost(stage)
+
+    told("abc", story)
+
+
+def test_a_follower_that_takes_no_snapshots_keeps_nobody_else_from_taking_them() -> None:
+    async def story(stage: Stage) -> None:
+        await stage.for_seconds(30)
+        begin_without_snapshots(stage, followers(stage)[0])
+        before = len(stage.judge.stored)
+
+        await stage.until(lambda _: len(stage.judge.stored) > before, 120, "another is stored")
+
+    told("abc", story, snapshots_every=60)

@@ -363,7 +363,9 @@ def test_whatever_the_words_the_document_can_be_read_back(
 
 def test_the_report_says_who_takes_a_snapshot_and_who_cannot() -> None:
     assert page_of(backup=Backup(saving=0.0)).report.saving
-    assert page_of(backup=Backup(fails=True)).report.save_fails
+    assert page_of(backup=Backup(due=1.0, fails=True)).report.save_fails
+    assert page_of(backup=Backup(due=None)).report.save_fails
+    assert not page_of(backup=Backup(due=1.0)).report.save_fails
     assert not page_of(backup=Backup()).report.saving
 
 
