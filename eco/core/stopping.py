@@ -74,13 +74,14 @@ def _is_last(view: View, policy: Policy) -> bool:
     """Whether nothing can be acknowledged once I have stopped, and no other agent is there to save what was. Without a
     quorum every one of the last does: none can tell who of them has the most. So does who hears no agent: all may be
     stopping. And so do all that stop side by side, because their turns took too long: etcd waits seconds for clients
-    that watch. Who runs and does not serve is no heir: behind a partition it lacks the last writes. Nor is who stops
-    without the store: I may have it, or have it again in time."""
+    that watch. Who runs and does not serve is no heir: behind a partition it lacks the last writes. Nor is who lacks
+    the store while I have it, or stops without it: I may have it again in time."""
     everyone = {v.member_id for voters in view.voter_sets for v in voters}
     if not _holds(view) or (everyone and view.my_id not in everyone):
         return False
     heirs = {name for name in _others_running(view) if name in view.reports and view.reports[name].serving}
-    heirs -= {name for name, r in view.reports.items() if r.stopping and (r.unable or r.save_fails)}
+    stored = view.registry is not None
+    heirs -= {name for name, r in view.reports.items() if (stored or r.stopping) and (r.unable or r.save_fails)}
     if _waited(view) >= policy.stop_patience and heirs <= _stopping(view):
         return True
     return not view.quorum_seen or not (heirs or (view.reports and affordable(view, view.o.me)))

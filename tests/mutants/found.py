@@ -2244,7 +2244,7 @@ FOUND = (
     mutant(
         "found: the final snapshot is left to a leader without the store",
         "eco/core/stopping.py",
-        "r.stopping and (r.unable or r.save_fails)",
+        "(stored or r.stopping) and (r.unable or r.save_fails)",
         "False",
         "tests/sim/test_final_snapshots.py::test_a_leader_without_the_store_is_not_left_alone_with_the_final_snapshot",
     ),

@@ -171,6 +171,23 @@ def test_a_leader_without_the_store_is_not_left_alone_with_the_final_snapshot(ho
     told("abc", story)
 
 
+def test_nor_is_the_last_of_nodes_that_are_stopped_one_after_the_other() -> None:
+    async def story(stage: Stage) -> None:
+        await stage.for_seconds(60)
+        stage.store.cut.add("c")
+        await stage.for_seconds(200)
+
+        for machine in stage.machines.values():
+            machine.stop_agent()
+            await stage.for_seconds(LONG)
+        await stop_all(stage)
+
+        stage.store.heal()
+        await said_after_all_disks_are_lost(stage)
+
+    told("abc", story)
+
+
 def test_who_stops_for_good_stores_its_data_although_the_provider_has_fallen_silent_since() -> None:
     """Its agent lets the instance end after that. The leader's reaches neither provider nor store."""
 
