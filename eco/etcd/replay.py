@@ -50,6 +50,8 @@ STALL = 60.0
 _DECISIVE = ("max-learners", "experimental-enable-lease-checkpoint", "experimental-enable-lease-checkpoint-persist")
 """A learner too many is refused only when its entry is applied, and later entries rest on that. Without the others,
 3.5 does not write down that a lease was renewed."""
+_WRITES_UNSYNCED = (3, 4, 16)
+"""The first etcd that writes its log where it does not sync it (etcd pull request 12751): a second start needs it."""
 _OF_THE_MACHINE = (Exit.DISK, Exit.IO_ERROR, Exit.PORT_BUSY)
 _PAUSE = 0.01
 _ANSWER = 5.0
@@ -111,7 +113,7 @@ def _argv(binaries: Binaries, data: Path, applying: Applying) -> list[str]:
         "logger": "zap",
         "log-outputs": "stderr",
         "log-level": "warn",
-        "unsafe-no-fsync": "true",
+        "unsafe-no-fsync": "true" if binaries.version >= _WRITES_UNSYNCED else "false",
         **{name: applying.extra[name] for name in _DECISIVE if name in applying.extra},
     }
     return [str(binaries.etcd), *(f"--{name}={it}" for name, it in given.items() if knows(binaries.version, name))]

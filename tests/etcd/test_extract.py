@@ -839,6 +839,18 @@ async def test_a_second_start_finds_no_socket_of_the_first(bench: Bench) -> None
     assert reached
 
 
+async def test_an_etcd_that_writes_no_log_unless_it_syncs_is_left_to_sync(bench: Bench) -> None:
+    """So are 3.4.10 to 3.4.15: started again, they wait for ever."""
+    program = f'case "$*" in *--unsafe-no-fsync=true*) exit 1;; esac; exec {bench.binaries.etcd} "$@"'
+    old = replace(bench.binaries, etcd=script(bench.home / "old", program), version=install.Version(3, 4, 15))
+    reached: list[int] = []
+
+    with suppress(Unavailable):
+        await replay.replay(bench.home, 1, binaries=old, progress=reached.append)
+
+    assert reached
+
+
 async def test_a_database_is_not_given_up_because_etcd_once_fails_to_read_what_was_restored(each: Bench) -> None:
     """It sets a snapshot's file aside that it cannot read, whatever for, and dies of the lack of it."""
     db, server = await killed(each, 3) / "snap" / "db", each.fresh()
