@@ -36,6 +36,7 @@ from itertools import takewhile
 from pathlib import Path
 from typing import TYPE_CHECKING, ClassVar, TypeVar
 
+from eco import clock
 from eco.errors import Corrupt, EcoError, Problem, Refused, Unavailable
 from eco.lanes import Lanes
 from eco.settings import Form
@@ -58,7 +59,7 @@ LIMIT = 1 << 20
 
 PART, LOCAL_PART = 4 << 20, 1 << 18
 """Bytes of an upload that are written, and synced, at a time: to a server, for which each time takes round trips; and
-to a disk of this machine, where etcd's own syncs may wait behind them."""
+to a disk of this machine, where etcd's own syncs may wait behind them, while writing is less than half of the time."""
 
 CHUNK = 1 << 20
 """Bytes of a download that are read at a time."""
@@ -123,10 +124,14 @@ class FileStore:
         """As `eco.ports.Store.upload`."""
         temporary = _temporary(self._root)
         try:
-            part = await self._ask("beginning an upload", partial(_begin, temporary))
-            async with contextlib.aclosing(portions(parts, part)) as gathered:
-                async for portion in gathered:
+            least = await self._ask("beginning an upload", partial(_begin, temporary))
+            began, writing = clock.now(), 0.0
+            sized = portions(parts, lambda: PART if writing > (clock.now() - began) / 2 else least)
+            async with contextlib.aclosing(sized):
+                async for portion in sized:
+                    since = clock.now()
                     await self._ask("uploading", partial(_append, temporary, portion))
+                    writing += clock.now() - since
             name = named(key())
             return await self._ask(f"creating {name}", partial(_publish, self._root, name, temporary))
         finally:

@@ -260,7 +260,7 @@ class S3Store:
 
     async def upload(self, parts: AsyncIterator[bytes], key: Callable[[], str]) -> bool:
         """As `eco.ports.Store.upload`."""
-        async with aclosing(portions(parts, PART)) as gathered:
+        async with aclosing(portions(parts, lambda: PART)) as gathered:
             begun = [await anext(gathered, b"")]
             if len(begun[0]) < PART:
                 return await self.create(key(), begun[0])

@@ -9,6 +9,7 @@ import subprocess
 import sys
 import threading
 import time
+from itertools import pairwise
 from pathlib import Path
 from typing import TYPE_CHECKING, ClassVar
 
@@ -165,6 +166,20 @@ async def test_a_disk_of_this_machine_is_given_little_at_a_time_and_a_server_muc
     assert await FileStore(root).upload(watched(), lambda: "backup")
 
     assert written == [LOCAL_PART if os.major((root / "backup").stat().st_dev) else 0]
+
+
+async def test_a_disk_that_holds_an_upload_up_is_given_much_at_a_time(root: Path) -> None:
+    """The final snapshot has a minute."""
+    sizes: set[int] = set()
+
+    async def hasty() -> AsyncIterator[bytes]:
+        for _ in range(200):
+            yield bytes(LOCAL_PART)
+            sizes.update(file.stat().st_size for file in (root / ".tmp").iterdir())
+
+    assert await FileStore(root).upload(hasty(), lambda: "backup")
+
+    assert max(later - before for before, later in pairwise(sorted(sizes))) > LOCAL_PART
 
 
 async def parts(*several: bytes) -> AsyncIterator[bytes]:
