@@ -99,7 +99,9 @@ async def ahead_as_a_learner(stage: Stage, name: str = "d") -> Machine:
     await stage.for_seconds(20)
     cluster, behind = serving(stage), followers(stage)[0]
     learner = await lasting_learner(stage, name)
-    await stage.for_seconds(10)
+    assert behind.agent is not None
+    loop = behind.agent.loop
+    await stage.until(lambda _: any(v.volume for v in loop.memory.cautions.last_learners), WELL, "seen on its volume")
     isolate(stage, behind.name)
     await stage.for_seconds(12)
     await stage.until(lambda _: holds(learner, cluster.committed), WELL, "in step", every=INSTANT)
