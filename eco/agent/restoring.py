@@ -14,12 +14,12 @@ A survivor that does not found may have other work here: it stores its database 
 from __future__ import annotations
 
 import asyncio
+import dataclasses
 import errno
 import hashlib
 import logging
 import shutil
 from contextlib import suppress
-from dataclasses import dataclass, field
 from functools import partial
 from typing import TYPE_CHECKING, Protocol, TypeAlias, TypeVar
 
@@ -155,7 +155,7 @@ async def _remove(directory: Path) -> None:
     await in_thread("clearing", partial(shutil.rmtree, directory, ignore_errors=True))
 
 
-@dataclass(frozen=True)
+@dataclasses.dataclass(frozen=True)
 class Job:
     """What to make ready: `side`, of a snapshot or of the `member/` of a data set.
 
@@ -170,10 +170,10 @@ class Job:
     source: Snapshot | Path
     name: str
     peer_url: str
-    beyond: int = field(default=0, compare=False)
-    spares: tuple[Snapshot, ...] | None = field(default=(), compare=False)
-    wary: bool = field(default=False, compare=False)
-    loan: Loan | None = field(default=None, compare=False)
+    beyond: int = dataclasses.field(default=0, compare=False)
+    spares: tuple[Snapshot, ...] | None = dataclasses.field(default=(), compare=False)
+    wary: bool = dataclasses.field(default=False, compare=False)
+    loan: Loan | None = dataclasses.field(default=None, compare=False)
 
 
 class Restoring:
@@ -352,23 +352,26 @@ class Restoring:
         return place / FETCHED
 
     async def _extracted(self, job: Job, member: Path, place: Path) -> extract.Extracted:
-        """What a data set amounts to. Where its database is garbage, too old, or on a sector that cannot be read, its
-        log goes on from a snapshot. Nothing is dropped for an I/O error, which may be any file's and may pass."""
+        """What a data set amounts to. Where its database is garbage, too old, short of a damage in the log, or on a
+        sector that cannot be read, its log goes on from a snapshot. Nothing is dropped for an I/O error, which may be
+        any file's and may pass."""
         from eco.etcd.extract import How  # noqa: PLC0415 - as the tools
 
         try:
             own = await self._own(job, member, place)
         except (Corrupt, Unavailable) as fault:
             broken = isinstance(fault, Corrupt) or _is_io_error(fault)
-            spared = await self._spared(job, member, place, job.loan, 0) if broken else None
+            spared = await self._spared(job, member, place, 0) if broken else None
             if spared is None or (spared.dropped and _is_io_error(fault)):
                 raise
             return spared
         loan = None if own.how is How.PART else job.loan  # the log has gone on, up to an entry that etcd dies of
-        if own.kept_index >= own.last_index or (job.spares == () and loan is None):
+        spares = job.spares and tuple(s for s in job.spares if not own.spent or s.consistent_index > own.kept_index)
+        if own.kept_index >= own.last_index or (spares == () and loan is None):
             return own
+        job = dataclasses.replace(job, spares=spares, loan=loan)
         # A spare is tried in the same place, for the disk need not have room for two: what came before is gone then.
-        return await self._spared(job, member, place, loan, own.kept_index) or await self._sound(job, member, place)
+        return await self._spared(job, member, place, own.kept_index) or await self._sound(job, member, place)
 
     async def _own(self, job: Job, member: Path, place: Path) -> extract.Extracted:
         """What it amounts to with its own database. After an I/O error that is tried once more: only the database
@@ -380,16 +383,12 @@ class Restoring:
                 raise
         return await self._sound(job, member, place)
 
-    async def _spared(
-        self, job: Job, member: Path, place: Path, loan: Loan | None, kept: int
-    ) -> extract.Extracted | None:
+    async def _spared(self, job: Job, member: Path, place: Path, kept: int) -> extract.Extracted | None:
         """The log, gone on from the snapshot that takes it furthest; None where it is best left at the entry `kept`.
 
-        Unless that is its end, raises `Unavailable` instead while a better may come: the `loan`, one that was not to be
-        had, or one in the place of a rotten one.
+        Unless that is its end, raises `Unavailable` instead while a better may come: the job's loan, one that was
+        not to be had, or one in the place of a rotten one.
         """
-        from eco.etcd.extract import How  # noqa: PLC0415 - as the tools
-
         if job.spares is None:
             raise Unavailable("its log does not go on from its database, and the snapshots are not known yet")
         best, missed = None, None
@@ -404,17 +403,16 @@ class Restoring:
             except Corrupt as fault:
                 _logger.warning("%s does not go on from %s: %s", member, snapshot.key, fault)
             else:
-                # Only a damage ends what is applied whole, and no older database leads past it.
-                spent = extracted.how is How.WHOLE and not (loan or missed)
+                spent = extracted.spent and not (job.loan or missed)
                 if extracted.kept_index >= kept and (spent or extracted.kept_index >= extracted.last_index):
                     return extracted
                 if extracted.kept_index > kept:
                     best, kept = snapshot, extracted.kept_index
             with explained(place):
                 spare.unlink(missing_ok=True)
-        if loan is not None:
-            self._work = replace(self._work, borrows=loan, asked_at=self._now())
-            raise Unavailable(f"its log needs another database: that of {loan.lender} is asked for")
+        if job.loan is not None:
+            self._work = replace(self._work, borrows=job.loan, asked_at=self._now())
+            raise Unavailable(f"its log needs another database: that of {job.loan.lender} is asked for")
         if missed:
             raise missed
         return await self._sound(job, member, place, await self._spare(best, place)) if best else None

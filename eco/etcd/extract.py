@@ -16,10 +16,10 @@ of the right version for it and is seen to run on other data. A full disk, a slo
 that is too new, too old or cannot be run raise `Unavailable`: entries are not dropped for that. A
 damaged log is cut at the first damage behind the database's last entry.
 
-Where the member's own database is garbage, its log can go on from another one of the same cluster, a snapshot's
-say (`spare`), which is never taken raw. An empty one, or another's, is garbage, too, once the log has
-a snapshot mark: the keys that a generation was restored with are in no log. So is an empty one where the log breaks off
-before its first key: an empty cluster would be founded of it.
+Where the member's own database is garbage, or ends before a damage, its log can go on from another one of the same
+cluster, a snapshot's say (`spare`), which is never taken raw. An empty one, or another's, is garbage, too, once the log
+has a snapshot mark: the keys that a generation was restored with are in no log. So is an empty one where the log breaks
+off before its first key: an empty cluster would be founded of it.
 """
 
 from __future__ import annotations
@@ -81,8 +81,8 @@ class Extracted(Struct, frozen=True):
 
     `db`, without the trailing hash that a snapshot has, is a file below `into`, or the member's own where
     nothing was applied: it is read and never written. `last_term` and
-    `last_index` are those of the last entry that could be read; where the member has no database of its own to go on
-    from, behind every damage, as another one may lead there. `kept_index` is the last entry whose
+    `last_index` are those of the last entry that could be read, behind every damage, as another
+    database may lead there. `kept_index` is the last entry whose
     effect `db` holds. `dropped` are the first and the last entry that it does not hold, though they
     were in the log; the last is None where nobody can tell, and `dropped` is None where nothing is
     missing. `because` is a sentence about that.
@@ -97,6 +97,8 @@ class Extracted(Struct, frozen=True):
     because: str
     kept_term: int = 0
     """Of the entry `kept_index`; 0 where nothing was applied. `db` tells it, too, unless it is of etcd 3.4."""
+    spent: bool = False
+    """The log gives no more without a gap: only a database that has come further could lead on."""
 
 
 async def extract(  # noqa: PLR0913 - what to read, where to, with what, and whom to tell
@@ -133,9 +135,9 @@ async def extract(  # noqa: PLR0913 - what to read, where to, with what, and who
         gained = await in_thread("reading the database", _read, extracted.db)
         if gained.revision <= 1:
             raise Corrupt(f"the database is empty, and the log leads to no key: {extracted.because}")
-    if extracted.dropped and (spare is not None or not work.database.consistent_index):
+    if extracted.dropped and extracted.dropped[1] is None:
         with explained(member):
-            behind = await in_thread("reading the log", salvage.furthest, member / "wal")
+            behind = await in_thread("reading the log", salvage.furthest, member / "wal", work.database)
         term, index = max((extracted.last_term, extracted.last_index), behind)
         extracted = replace(extracted, last_term=term, last_index=index)
     _logger.log(
@@ -442,6 +444,7 @@ def _told(db: Path, how: How, log: wal.Log, kept: int, faults: Iterable[str] = (
         kept_index=kept,
         dropped=dropped,
         because="; ".join([_sentence(how, log, kept), *_losses(dropped, log), *faults]),
+        spent=kept >= log.last_index,
     )
 
 

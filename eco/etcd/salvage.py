@@ -27,12 +27,10 @@ if TYPE_CHECKING:
 
 
 class _Run(Struct, frozen=True):
-    """Records without a gap, by their numbers in `wal.remains`. They go on from an entry of `term`, and `last` are
-    term and index of their last one."""
+    """Records without a gap, by their numbers in `wal.remains`. They go on from an entry of `term`."""
 
     records: range
     term: int
-    last: tuple[int, int]
 
 
 def cut(log: wal.Log, database: Database) -> str:
@@ -54,26 +52,24 @@ def is_anothers(log: wal.Log, database: Database) -> bool:
 
 
 def reaching(directory: Path, log: wal.Log, database: Database) -> wal.Log:
-    """The log of `directory`; where it was cut, damaged, and with the last entry that database and salvage give.
+    """The log of `directory`; where it was cut or is damaged, as damaged, and with the last entry that it or the
+    database tells of. That may lie behind a gap: whether another database leads there, only an extraction shows.
 
-    With an empty database it is the last one behind every damage: a snapshot may lead there, which only an extraction
-    shows. Raises `OSError`.
+    Raises `OSError`.
     """
-    if log.damage and not database.consistent_index:
-        term, index = max((log.last_term, log.last_index), furthest(directory))
-        return replace(log, last_term=term, last_index=index)
-    if not (damage := cut(log, database)):
+    ends = cut(log, database)
+    if not (log.damage or ends):
         return log
     applied = (database.term or log.last_term, database.consistent_index)  # etcd 3.4 does not write the term down
-    run = _following(directory, database)
-    term, index = max((log.last_term, log.last_index), run.last if run else applied)
-    return replace(log, last_term=term, last_index=index, damage=log.damage or damage)
+    term, index = max((log.last_term, log.last_index), furthest(directory, database), applied if ends else (0, 0))
+    return replace(log, last_term=term, last_index=index, damage=log.damage or ends)
 
 
-def furthest(directory: Path) -> tuple[int, int]:
-    """Term and index of the last entry behind every damage; zeros where there is none. Raises `OSError`."""
-    entries = (wal.position(record[1]) for record in wal.remains(directory) if record and record[0] == wal.ENTRY)
-    return max(entries, default=(0, 0))
+def furthest(directory: Path, database: Database) -> tuple[int, int]:
+    """Term and index of the last entry behind every damage, from the segment of the database's own on; zeros where
+    there is none. Raises `OSError`."""
+    records = wal.remains(directory, since=database.consistent_index)
+    return max((wal.position(record[1]) for record in records if record and record[0] == wal.ENTRY), default=(0, 0))
 
 
 def write(directory: Path, database: Database, into: Path) -> bool:
@@ -105,7 +101,7 @@ def _whose(directory: Path, database: Database) -> tuple[int, bytes] | None:
 def _following(directory: Path, database: Database) -> _Run | None:
     """What follows the database's last entry; None where that is not found, or was replaced."""
     index = database.consistent_index
-    first, end, term, last = None, -1, 0, (0, 0)
+    first, end, term = None, -1, 0
     for number, record in enumerate(wal.remains(directory, since=index)):
         if record is None:
             continue
@@ -117,6 +113,5 @@ def _following(directory: Path, database: Database) -> _Run | None:
                 first, end, term = number, number, entry[0]
             elif entry[1] <= index:
                 first = None
-            last = entry if end == number else last
         end += end == number
-    return None if first is None else _Run(range(first, end), term, last)
+    return None if first is None else _Run(range(first, end), term)

@@ -518,7 +518,7 @@ class StageTools(Port):
         how = How.APPLIED if files.garbled and not spare else How.PART if files.torn else How.WHOLE
         if how is How.APPLIED:
             self._garbled |= {content}
-        return Extracted(db, how, files.log.term, files.log.index, log.index, dropped, because)
+        return Extracted(db, how, files.log.term, files.log.index, log.index, dropped, because, spent=how is How.WHOLE)
 
     async def restore(self, db: Path, into: Path, job: Job, *, lossy: bool, progress: Progress) -> Restored:
         """As `Tools.restore`."""

@@ -30,7 +30,9 @@ if TYPE_CHECKING:
     from collections.abc import Callable
     from pathlib import Path
 
+    from eco.core.model import Snapshot
     from eco.etcd.install import Binaries
+    from tests.etcd.servers import Server
     from tests.support import Addresses
 
 KEYS = 120
@@ -68,6 +70,8 @@ FOUND = [
     Harms(KEYS, "garbage", KEYS, deadly=True, snaps="sound", spares=(30,)),
     Harms(60, "sound", 45, deadly=True, snaps="sound", spares=(30,)),
     Harms(60, "garbage", 45, deadly=False, snaps="sound", spares=(90, 30)),
+    Harms(60, "sound", 75, deadly=False, snaps="sound", spares=(90, 30)),
+    Harms(60, "page", 75, deadly=False, snaps="sound", spares=(90, 30)),
 ]
 ALL = itertools.product(
     (60, KEYS),
@@ -117,10 +121,8 @@ async def test_what_can_still_be_had_is_kept(
     harm(member, harms)
     data, side = claimed(server, Pledge(2, ()))
     worker = Restoring(data, archive, EtcdTools(etcd_binaries, 1000), now, lambda: None)
-    if harms.database in {"sound", "page", "record"}:  # a snapshot that has more than the log seems to is no spare
-        seems = data.look(running=False).last_index
-        harms = harms._replace(spares=tuple(n for n in harms.spares if snapshots[n].consistent_index <= seems))
-    spares = tuple(snapshots[count] for count in harms.spares)
+    seems = data.look(running=False).last_index  # a snapshot that has more than the log seems to is no spare
+    spares = tuple(snapshots[count] for count in harms.spares if snapshots[count].consistent_index <= seems)
 
     await worker.begin(Job(side, member, "a", server.at.peer_url, spares=spares, wary=True))
     await wait_until(lambda: not worker.work.busy, 120, "it is made ready, or hopeless")
@@ -132,12 +134,22 @@ async def test_what_can_still_be_had_is_kept(
     assert restored is None or kept == KEYS or restored.dropped
 
 
+async def damaged_behind(database: str, server: Server, archive: Archive, sound: Snapshot) -> None:
+    """The log is damaged at key 45. An etcd that finds no database makes an empty one, before it dies of the log."""
+    member = server.directory / "member"
+    harm(member, Harms(KEYS, "missing", 45, deadly=False, snaps="sound", spares=()))
+    if database == "sound":
+        await archive.fetch(sound, member / DATABASE, lambda _: None)
+    if database == "begun anew":
+        server.start()
+        server.ended(20)
+
+
 @pytest.mark.parametrize("behind", ["is stored", "is lent", "is not to be had"])
-@pytest.mark.parametrize("database", ["missing", "begun anew"])
+@pytest.mark.parametrize("database", ["missing", "begun anew", "sound"])
 async def test_a_log_is_not_ended_at_its_damage_while_a_database_may_lead_past_it(
     etcd_binaries: Binaries, addresses: Addresses, tmp_path: Path, database: str, behind: str
 ) -> None:
-    """An etcd that finds no database makes an empty one, before it dies of the log."""
     (server,), client, stored = founders(etcd_binaries.etcd, addresses.several(1), tmp_path), EtcdClient(), Stored()
     store, member, snapshots = MemoryStore(), server.directory / "member", {}
     archive = Archive(store, "k")
@@ -147,10 +159,7 @@ async def test_a_log_is_not_ended_at_its_damage_while_a_database_may_lead_past_i
             snapshots[count] = await backed_up(server, client, archive)
         server.kill()
     await stored.close()
-    harm(member, Harms(KEYS, "missing", 45, deadly=False, snaps="sound", spares=()))
-    if database == "begun anew":
-        server.start()
-        server.ended(20)
+    await damaged_behind(database, server, archive, snapshots[30])
     if behind == "is not to be had":
         store.objects = {name: content for name, content in store.objects.items() if snapshots[90].key not in name}
     data, side = claimed(server, Pledge(2, ()))
@@ -167,7 +176,7 @@ async def test_a_log_is_not_ended_at_its_damage_while_a_database_may_lead_past_i
     assert restored or "needs another database" in worker.work.failed
 
 
-@pytest.mark.parametrize("database", ["missing", "begun anew"])
+@pytest.mark.parametrize("database", ["missing", "begun anew", "sound"])
 async def test_no_snapshot_is_awaited_that_is_older_than_one_which_ends_at_the_damage(
     etcd_binaries: Binaries, addresses: Addresses, tmp_path: Path, database: str
 ) -> None:
@@ -181,10 +190,7 @@ async def test_no_snapshot_is_awaited_that_is_older_than_one_which_ends_at_the_d
         newer = await backed_up(server, client, archive)
         await stored.put(server, *map(key, range(30, KEYS)))
     await stored.close()
-    harm(member, Harms(KEYS, "missing", 45, deadly=False, snaps="sound", spares=()))
-    if database == "begun anew":
-        server.start()
-        server.ended(20)
+    await damaged_behind(database, server, archive, newer)
     store.objects = {name: content for name, content in store.objects.items() if older.key not in name}
     data, side = claimed(server, Pledge(2, ()))
     worker = Restoring(data, archive, EtcdTools(etcd_binaries, 1000), now, lambda: None)

@@ -120,6 +120,38 @@ def test_the_longest_log_goes_on_from_another_survivors_database_row11(new_fleet
     check_no_loss(fleet, charter, cluster)
 
 
+@pytest.mark.long
+def test_the_longest_log_goes_on_behind_its_damage_from_another_survivors_database_row12(
+    new_fleet: Callable[..., Fleet],
+) -> None:
+    """Its own database is sound, and has not come as far as the damage."""
+    fleet = new_fleet(extra=QUICK).born()
+    fleet.expect_panics("panic|fatal|goroutine|crc mismatch")
+    cluster, database = newest(fleet)[1], fleet["a"].data / "member" / "snap" / "db"
+    lead(fleet, fleet["a"])
+    eventually(lambda: snapshots(fleet), 30, "the first snapshot")
+    paused = fleet["a"].pause_etcd()
+    early = database.read_bytes()
+    fleet["a"].resume_etcd(paused)
+    fleet["a"].etcd.put("to be damaged", "x")
+    fleet.ledger.flowing()
+    power_off([fleet["b"]])
+    fleet.ledger.flowing()
+
+    since = power_off([fleet["a"], fleet["c"]])
+    destroy([fleet["c"]])
+    database.write_bytes(early)
+    for log in wal(fleet["a"]):
+        log.write_bytes(log.read_bytes().replace(b"to be damaged", b"to be damagex"))
+    for snapshot in snapshots(fleet):
+        spoil_snapshot(snapshot)
+    fleet.start()
+
+    charter = recovered(fleet, since, 2, within=SERVICE + FREEZES)
+    assert charter["by"] == "a"
+    check_no_loss(fleet, charter, cluster)
+
+
 def test_all_nodes_that_come_back_with_other_addresses_lose_nothing_row41(new_fleet: Callable[..., Fleet]) -> None:
     fleet = new_fleet(extra=QUICK).born()
     append_alone(fleet, fleet["b"])

@@ -68,7 +68,7 @@ def test_whatever_is_overwritten_what_is_found_was_written_so(tmp_path: Path, at
 
     assert [wal.position(entry) for entry in sound] == [(2, index) for index in range(APPLIED + 1, LAST + 1)]
     assert found == (sound if at + len(junk) <= applied else sound[: len(found)])
-    assert reach(tmp_path) == (2, APPLIED + len(found))
+    assert reach(tmp_path) == (2, LAST), "the second segment is whole, and another database may lead there"
 
 
 def test_no_bit_up_to_the_end_of_the_databases_entry_costs_anything(tmp_path: Path) -> None:

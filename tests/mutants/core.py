@@ -169,8 +169,8 @@ CHOICES = (
     mutant(
         "a damaged log hides the database beside it",
         "eco/etcd/salvage.py",
-        "if not (damage := cut(log, database)):",
-        "if True:",
+        "applied if ends else (0, 0)",
+        "(0, 0)",
         "tests/etcd/test_datadir_recovery.py::test_a_damaged_logs_data_reaches_as_far_as_its_database",
     ),
     mutant(

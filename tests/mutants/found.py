@@ -652,7 +652,7 @@ FOUND = (
     mutant(
         "found: a log is dropped for an old database of its own",
         "eco/agent/restoring.py",
-        "if own.kept_index >= own.last_index or (job.spares == () and loan is None):",
+        "if own.kept_index >= own.last_index or (spares == () and loan is None):",
         "if True:",
         "tests/agent/test_agent_restoring_for_real.py::test_a_log_whose_database_is_too_old_or_unreadable_goes_on_from_a_snapshot",
     ),
@@ -1215,7 +1215,7 @@ FOUND = (
     mutant(
         "found: no database is borrowed",
         "eco/agent/restoring.py",
-        "        if loan is not None:\n",
+        "        if job.loan is not None:\n",
         "        if False:\n",
         "tests/sim/test_lent_databases.py::test_nothing_is_lost_however_slow_the_store_is",
     ),
@@ -1936,15 +1936,15 @@ FOUND = (
     mutant(
         "found: a damaged log without its database counts up to the damage",
         "eco/etcd/salvage.py",
-        "if log.damage and not database.consistent_index:",
-        "if False:",
+        "if not (log.damage or ends):",
+        "if not ends:",
         "tests/etcd/test_datadir_recovery.py::test_a_damaged_log_without_its_database_is_offered_to_its_end",
     ),
     mutant(
         "found: a log that ends at its damage is taken for more than a part",
         "eco/agent/restoring.py",
-        "loan, own.kept_index)",
-        "loan, 0)",
+        "place, own.kept_index)",
+        "place, 0)",
         "tests/agent/test_agent_restoring_harms.py::test_what_can_still_be_had_is_kept[60-sound-45-True-sound-(30,)]",
     ),
     mutant(
@@ -2006,8 +2006,8 @@ FOUND = (
     mutant(
         "found: a damage counts as the end of a log without its database",
         "eco/etcd/extract.py",
-        "if extracted.dropped and (",
-        "if False and (",
+        "if extracted.dropped and extracted.dropped[1] is None:",
+        "if False:",
         "tests/agent/test_agent_restoring_harms.py::test_a_log_is_not_ended_at_its_damage_while_a_database_may_lead_past_it",
     ),
     mutant(
@@ -3062,5 +3062,12 @@ FOUND = (
         "if not view.is_alien(r) for v in r.last_learners",
         "if False for v in r.last_learners",
         "tests/sim/test_members_off_the_record.py::test_a_learner_whose_volume_is_late_hears_that_from_a_peer_and_restores_no_snapshot",
+    ),
+    mutant(
+        "found: a snapshot is awaited that is older than a sound database which ends at the damage",
+        "eco/agent/restoring.py",
+        "if not own.spent or",
+        "if True or",
+        "tests/agent/test_agent_restoring_harms.py::test_no_snapshot_is_awaited_that_is_older_than_one_which_ends_at_the_damage",
     ),
 )
