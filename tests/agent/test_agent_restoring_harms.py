@@ -194,8 +194,9 @@ async def test_no_snapshot_is_awaited_that_is_older_than_one_which_ends_at_the_d
     store.objects = {name: content for name, content in store.objects.items() if older.key not in name}
     data, side = claimed(server, Pledge(2, ()))
     worker = Restoring(data, archive, EtcdTools(etcd_binaries, 1000), now, lambda: None)
+    spares = (older,) if database == "sound" else (newer, older)
 
-    await worker.begin(Job(side, member, "a", server.at.peer_url, spares=(newer, older)))
+    await worker.begin(Job(side, member, "a", server.at.peer_url, spares=spares))
     await wait_until(lambda: not worker.work.busy, 120, "it is made ready, or awaits a database")
 
     restored = data.look(running=False).restored

@@ -821,8 +821,9 @@ async def test_no_entry_is_dropped_because_etcd_never_sees_a_database_that_is_th
     """
     each.binaries = replace(each.binaries, etcd=script(each.home / "blind", program))
 
-    with pytest.raises(Unavailable, match="what it has written itself"):
+    with pytest.raises((Unavailable, Corrupt), match="what it has written itself") as raised:
         await each.extract(member)
+    assert raised.type is Unavailable
 
 
 async def test_a_second_start_finds_no_socket_of_the_first(bench: Bench) -> None:
