@@ -325,9 +325,9 @@ class Archive:
             yield  # they are nobody's to delete
             return
         told = self._at(naming.reader_key(snapshot.key, self._now()))
-        with suppress(Unavailable, Refused):
-            await self._store.create(told, b"")
         try:
+            with suppress(Unavailable, Refused):
+                await self._store.create(told, b"")
             yield
         finally:
             with suppress(Unavailable, Refused):

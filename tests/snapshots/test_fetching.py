@@ -81,6 +81,28 @@ async def test_retention_hears_of_whoever_reads_a_snapshot_and_of_nobody_for_lon
     assert f"prod/{died}" not in store.objects
 
 
+async def test_a_reader_that_is_interrupted_before_the_store_has_answered_holds_no_retention_up(
+    vault: Vault, taken: Taken, tmp_path: Path
+) -> None:
+    snapshot = await vault.save(taken.raw)
+    created = asyncio.Event()
+
+    class Slow(MemoryStore):
+        async def create(self, key: str, data: bytes) -> bool:
+            await super().create(key, data)
+            created.set()
+            return await asyncio.Future[bool]()
+
+    reader = Archive(store := Slow(), "prod", now=lambda: vault.now)
+    store.objects = vault.store.objects
+    fetching = asyncio.create_task(reader.fetch(snapshot, tmp_path / "db", silent))
+    await created.wait()
+    fetching.cancel()
+    await asyncio.wait((fetching,))
+
+    assert not (await vault.archive.look()).reading
+
+
 async def test_a_file_that_is_there_is_left_alone(vault: Vault, taken: Taken, tmp_path: Path) -> None:
     snapshot = await vault.save(taken.raw)
     (tmp_path / "db").write_bytes(b"precious")
