@@ -95,6 +95,8 @@ LAST_DOUBT = 10.0
 """Seconds that a stop spends on reading one back."""
 LOOK = 60.0
 """Seconds that a listing of the store may take."""
+FRESH = 1.0
+"""Seconds for which snapshots are deleted by one listing."""
 GLANCE = 10.0
 """Seconds that the final snapshot waits for a listing, which could only tell that it is needless."""
 
@@ -414,6 +416,8 @@ class Backups:
                 if self._expired():
                     await self._list()  # somebody may have begun to restore meanwhile
             for snapshot in self._expired():
+                if await self._has_new_readers():
+                    break
                 await self.world.archive.delete(snapshot)
                 log.info("A snapshot has served its time: %s.", snapshot.key, extra={"event": "snapshot.deleted"})
             for orphan in await self.world.archive.orphans():
@@ -426,6 +430,14 @@ class Backups:
         except (Unavailable, Refused, Corrupt) as trouble:
             self._untidy = f"old snapshots cannot be deleted: {trouble}"
             log.warning("%s", self._untidy, extra={"event": "snapshot.untidy"})
+
+    async def _has_new_readers(self) -> bool:
+        """Whether somebody has begun to restore since the last listing. One that is fresh is believed: a listing for
+        each deletion would keep the next snapshot waiting."""
+        before = self._listed
+        if self.world.now() - self._listed_at > FRESH:
+            await self._list()
+        return before is not None and self._listed is not None and bool(self._listed.reading - before.reading)
 
     def _expired(self) -> tuple[Snapshot, ...]:
         """By the last look; none while the registry is not known, which may name what is restored from. Those of a

@@ -1011,6 +1011,27 @@ async def test_a_snapshot_that_a_person_restores_just_now_is_not_deleted(site: S
     assert first not in (await stage.archive.look()).snapshots
 
 
+async def test_nor_one_that_a_person_begins_to_restore_while_a_slow_store_deletes_older_ones(site: Site) -> None:
+    stage = Stage(site, keep=Retention(ttl=9 * HOUR, keep=1))
+    for _ in range(4):
+        await later(stage, index=1)
+    oldest, wanted, *rest = (await stage.archive.look()).snapshots
+    stage.time.passed += 10 * HOUR
+    reader = naming.reader_key(wanted.key, datetime.fromisoformat(stage.time.wall()))
+
+    class Slow(MemoryStore):
+        async def delete(self, key: str) -> None:
+            await super().delete(key)
+            if key.endswith(oldest.key):
+                stage.time.passed += 2
+                self.objects[f"k/{reader}"] = b""
+
+    stage.store.__class__ = Slow
+    await later(stage, index=1)
+
+    assert (await stage.archive.look()).snapshots[:-1] == (wanted, *rest)
+
+
 async def test_nothing_is_deleted_while_the_registry_is_not_known(site: Site) -> None:
     """It may name what is restored from."""
     stage = Stage(site, keep=THE_NEWEST)
