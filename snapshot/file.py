@@ -417,6 +417,8 @@ def _sync(directory: Path) -> None:
 
 def _in_words(fault: OSError, what: str) -> EcoError:
     kind, cure = _CURES.get(fault.errno or 0, (Unavailable, ""))
-    where = f" at {fault.filename}" if isinstance(fault, PermissionError) and fault.filename else ""
+    where = (
+        f" at {fault.filename}" if fault.errno in {errno.EACCES, errno.EPERM, errno.ELOOP} and fault.filename else ""
+    )
     said = f"{what}: {fault.strerror or fault}{where}"
     return kind(f"{said}; {cure}" if cure else said)

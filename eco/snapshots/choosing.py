@@ -44,7 +44,7 @@ def instant(text: str) -> datetime:
     """`2026-03-01T14:30`, `2026-03-01 14:30:05+01:00`, `2026-03-01`; UTC without a zone. Raises `ValueError`."""
     if not _ZONED_DAY.match(text):
         with suppress(ValueError):
-            return _aware(datetime.fromisoformat(text.strip()))
+            return _aware(datetime.fromisoformat(text.strip().upper()))  # as a snapshot's name has it, too
     example = "2026-03-01T14:30, which is UTC, or 2026-03-01T14:30+01:00"
     raise ValueError(f"{text} is not a time; write one such as {example}")
 

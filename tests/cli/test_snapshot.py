@@ -387,6 +387,17 @@ async def test_revisions_of_an_earlier_one_are_raised_beyond_all_that_clients_ma
     assert f"from {first.revision} to {highest + 10**9}" in " ".join(result.stdout.split())
 
 
+async def test_a_name_that_tells_of_a_revision_beyond_etcds_keeps_no_snapshot_from_being_restored(
+    eco: Eco, config: Path
+) -> None:
+    best = (await listed(config))[-1]
+    (config.parent / "store" / "n8_7fffffffffffffff_etcd.backup").write_bytes(b"garbage")
+
+    result = await eco("snapshot", "restore", best.key, "--to", config.parent / "new", "-c", config)
+
+    assert result.exit_code == 0, result.stderr
+
+
 async def test_another_clusters_snapshot_is_not_the_newest(eco: Eco, config: Path) -> None:
     store, best = FileStore(config.parent / "store"), (await listed(config))[-1]
     founder = Voter("a", "a1", ("http://a:2380",), incarnation="aaaaaaaa")

@@ -81,6 +81,7 @@ def test_no_snapshot_is_as_early_as_that_revision() -> None:
     [
         ("2026-03-01T10:00:00", EARLY),
         ("2026-03-01T15:59", LATE),
+        ("20260301t140000z", LATE),
         ("2026-03-01T15:00+01:00", LATE),
         ("2026-03-01 14:59:59+01:00", EARLY),
         ("2026-03-02", REBORN),

@@ -208,6 +208,15 @@ async def test_backups_of_the_original_operator_are_seen_at_the_root_alone(root:
     assert await store.originals() == (("node-1_00000000000000ff_etcd.backup", 0),)
 
 
+async def test_a_link_that_leads_in_a_circle_is_named(root: Path) -> None:
+    link = root / "a_0000000000000001_etcd.backup"
+    touch(root / "README")
+    link.symlink_to(link)
+
+    with pytest.raises(Unavailable, match=link.name):
+        await FileStore(root).originals()
+
+
 async def test_a_backup_that_the_original_operator_finishes_just_now_hides_no_other(root: Path) -> None:
     store, older, newer = FileStore(root), "a_0000000000000001_etcd.backup", "a_0000000000000002_etcd.backup"
     touch(root / older)

@@ -17,6 +17,7 @@ from eco.cli.snapshot.store import archive, finished, ours
 from eco.cli.text import printable
 from eco.config import Config, keyfile
 from eco.core.model import ArchiveView, Snapshot
+from eco.core.survivors import HIGHEST
 from eco.errors import Refused
 from eco.etcd import install
 from eco.formats import plain
@@ -196,7 +197,7 @@ async def _restore(config: Config, wanted: _Wanted, target: restoring.Target, *,
             if target.identity is None:
                 return chosen, await restoring.to_file(opened, chosen, target.path, bar, until=wanted.revision)
             binaries = install.find(binary)
-            beyond = max(each.revision for each in view.snapshots) if bump else None  # clients have seen later ones
+            seen = min(max(each.revision for each in view.snapshots), HIGHEST)  # by clients, of later ones too
             made = restoring.to_directory(
                 opened,
                 chosen,
@@ -204,7 +205,7 @@ async def _restore(config: Config, wanted: _Wanted, target: restoring.Target, *,
                 target.identity,
                 bar,
                 until=wanted.revision,
-                beyond=beyond,
+                beyond=seen if bump else None,
                 binaries=binaries,
             )
             return chosen, await made
