@@ -96,7 +96,7 @@ class Extracted(Struct, frozen=True):
     dropped: tuple[int, int | None] | None
     because: str
     kept_term: int = 0
-    """Of the entry `kept_index`; 0 where nothing was applied. `db` tells it, too, unless it is of etcd 3.4."""
+    """Of the entry `kept_index`; 0 where nothing tells. `db` tells it, too, unless it is of etcd 3.4."""
     spent: bool = False
     """The log gives no more without a gap: only a database that has come further could lead on."""
 
@@ -191,7 +191,8 @@ class _Work(Struct, frozen=True):
         if held < log.last_index and (cut or await in_thread("reading the log", self._supersedes)):
             log = replace(log, last_term=self.database.term, last_index=held)
         if held >= log.last_index or end is None:
-            return _told(base, How.RAW if log.damage else How.APPLIED, log, held)
+            how = How.RAW if log.damage else How.APPLIED
+            return replace(_told(base, how, log, held), kept_term=self.database.term or log.last_term)
         return await self.furthest(log, end, since)
 
     async def furthest(self, log: wal.Log, end: wal.End, since: int) -> Extracted:
@@ -215,8 +216,9 @@ class _Work(Struct, frozen=True):
                     how = How.WHOLE if index == log.last_index else How.PART
                     return replace(_told(db, how, log, index, faults), kept_term=term)
             index = max(min(reached, index - 1), log.commit if log.commit < index else 0)
+        term = self.database.term or await in_thread("reading the log", self._term_at, log, held)
         await in_thread("clearing", self.durable.clear, "extract.raw", self.into)
-        return _told(self.base, How.RAW, log, held, faults)
+        return replace(_told(self.base, How.RAW, log, held, faults), kept_term=term)
 
     def _salvaged(self) -> Path | None:
         """A directory like `member` whose log is what follows the database in this one; None where nothing tells."""

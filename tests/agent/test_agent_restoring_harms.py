@@ -15,7 +15,8 @@ import pytest
 from eco.agent.restoring import EtcdTools, Job, Restoring
 from eco.clock import now
 from eco.core.model import DATABASE, Loan, Pledge
-from eco.etcd import install
+from eco.core.survivors import offered
+from eco.etcd import grafting, install, wal
 from eco.etcd.client import EtcdClient
 from eco.snapshots import Archive
 from eco.testing import MemoryStore
@@ -231,3 +232,29 @@ async def test_the_empty_database_that_etcd_has_made_is_never_what_a_log_gives(
     restored = data.look(running=False).restored
     data.close()
     assert (worker.work.failed, restored and restored.revision - 1) == ("", KEYS if spares else None)
+
+
+async def test_what_a_log_gave_does_not_rank_by_the_term_behind_its_damage(
+    etcd_binaries: Binaries, addresses: Addresses, tmp_path: Path
+) -> None:
+    """Its database tells no term, as with etcd 3.4. It would pass for more than a sound log that goes further."""
+    (server,), client, stored = founders(etcd_binaries.etcd, addresses.several(1), tmp_path), EtcdClient(), Stored()
+    member, archive = server.directory / "member", Archive(MemoryStore(), "k")
+    async with serving([server], client):
+        await stored.put(server, *map(key, range(45)))
+        own, term = await backed_up(server, client, archive), wal.read(server.wal).last_term
+        await stored.put(server, *map(key, range(45, KEYS)))
+    async with serving([server], client):
+        await stored.put(server, "of a later term")
+    await stored.close()
+    await damaged_behind("sound", server, archive, own)
+    grafting.advance(member / DATABASE, 0, own.consistent_index)
+    data, side = claimed(server, Pledge(2, ()))
+    worker = Restoring(data, archive, EtcdTools(etcd_binaries, 1000), now, lambda: None)
+
+    await worker.begin(Job(side, member, "a", server.at.peer_url))
+    await wait_until(lambda: not worker.work.busy, 120, "it is made ready")
+
+    disk = offered(data.look(running=False), worker.work, 2)
+    data.close()
+    assert (disk.last_term, disk.last_index) == (term, own.consistent_index)
