@@ -343,7 +343,7 @@ class Restoring:
                 await self._try_out(job, await self._fetched(job.source, place / TRIAL), place)
             return await self._fetched(job.source, place), (0, job.source.consistent_index), ""
         extracted = await self._extracted(job, job.source, place)
-        return extracted.db, (extracted.kept_term, extracted.kept_index), extracted.because if extracted.dropped else ""
+        return extracted.db, extracted.kept, extracted.because if extracted.dropped else ""
 
     async def _fetched(self, snapshot: Snapshot, place: Path) -> Path:
         with explained(place):
@@ -361,17 +361,17 @@ class Restoring:
             own = await self._own(job, member, place)
         except (Corrupt, Unavailable) as fault:
             broken = isinstance(fault, Corrupt) or _is_io_error(fault)
-            spared = await self._spared(job, member, place, 0) if broken else None
+            spared = await self._spared(job, member, place, (0, 0)) if broken else None
             if spared is None or (spared.dropped and _is_io_error(fault)):
                 raise
             return spared
         loan = None if own.how is How.PART else job.loan  # the log has gone on, up to an entry that etcd dies of
-        spares = job.spares and tuple(s for s in job.spares if not own.spent or s.consistent_index > own.kept_index)
-        if own.kept_index >= own.last_index or (spares == () and loan is None):
+        spares = job.spares and tuple(s for s in job.spares if not own.spent or _is_beyond(s, own.kept))
+        if own.is_all or (spares == () and loan is None):
             return own
         job = dataclasses.replace(job, spares=spares, loan=loan)
         # A spare is tried in the same place, for the disk need not have room for two: what came before is gone then.
-        return await self._spared(job, member, place, own.kept_index) or await self._sound(job, member, place)
+        return await self._spared(job, member, place, own.kept) or await self._sound(job, member, place)
 
     async def _own(self, job: Job, member: Path, place: Path) -> extract.Extracted:
         """What it amounts to with its own database. After an I/O error that is tried once more: only the database
@@ -383,7 +383,7 @@ class Restoring:
                 raise
         return await self._sound(job, member, place)
 
-    async def _spared(self, job: Job, member: Path, place: Path, kept: int) -> extract.Extracted | None:
+    async def _spared(self, job: Job, member: Path, place: Path, kept: tuple[int, int]) -> extract.Extracted | None:
         """The log, gone on from the snapshot that takes it furthest; None where it is best left at the entry `kept`.
 
         Unless that is its end, raises `Unavailable` instead while a better may come: the job's loan, one that was
@@ -404,10 +404,10 @@ class Restoring:
                 _logger.warning("%s does not go on from %s: %s", member, snapshot.key, fault)
             else:
                 spent = extracted.spent and not (job.loan or missed)
-                if extracted.kept_index >= kept and (spent or extracted.kept_index >= extracted.last_index):
+                if extracted.kept >= kept and (spent or extracted.is_all):
                     return extracted
-                if extracted.kept_index > kept:
-                    best, kept = snapshot, extracted.kept_index
+                if extracted.kept > kept:
+                    best, kept = snapshot, extracted.kept
             with explained(place):
                 spare.unlink(missing_ok=True)
         if job.loan is not None:
@@ -462,6 +462,11 @@ async def streamed(database: Path) -> AsyncGenerator[bytes]:
             digest.update(block)
             yield block
     yield digest.digest()
+
+
+def _is_beyond(snapshot: Snapshot, entry: tuple[int, int]) -> bool:
+    """By term and index; one of etcd 3.4, which tells no term, by the index alone."""
+    return (snapshot.term or entry[0], snapshot.consistent_index) > entry
 
 
 def _is_io_error(fault: Exception) -> bool:

@@ -100,6 +100,16 @@ class Extracted(Struct, frozen=True):
     spent: bool = False
     """The log gives no more without a gap: only a database that has come further could lead on."""
 
+    @property
+    def kept(self) -> tuple[int, int]:
+        """Term and index, by which results rank: a log may break off in entries that were replaced behind that."""
+        return self.kept_term, self.kept_index
+
+    @property
+    def is_all(self) -> bool:
+        """Whether no entry is known that another database could lead to."""
+        return self.dropped is None or self.kept >= (self.last_term, self.last_index)
+
 
 async def extract(  # noqa: PLR0913 - what to read, where to, with what, and whom to tell
     member: Path,

@@ -503,7 +503,8 @@ class StageTools(Port):
         if files is not None and files.log is not None and files.outdated is not None and spare is None:
             kept, last = files.outdated.index, files.log.index
             _write(into / "db", self._stage.new_database(files.outdated))
-            return Extracted(into / "db", How.RAW, files.log.term, last, kept, (kept + 1, last), "the log is dropped")
+            because, term = "the log is dropped", files.outdated.term
+            return Extracted(into / "db", How.RAW, files.log.term, last, kept, (kept + 1, last), because, term)
         if files is None or files.log is None or (files.rotten and not self._goes_on(files, spare)):
             raise Corrupt("nothing can be read of it")
         log, dropped, because = files.log, None, ""
@@ -518,7 +519,9 @@ class StageTools(Port):
         how = How.APPLIED if files.garbled and not spare else How.PART if files.torn else How.WHOLE
         if how is How.APPLIED:
             self._garbled |= {content}
-        return Extracted(db, how, files.log.term, files.log.index, log.index, dropped, because, spent=how is How.WHOLE)
+        return Extracted(
+            db, how, files.log.term, files.log.index, log.index, dropped, because, log.term, spent=how is How.WHOLE
+        )
 
     async def restore(self, db: Path, into: Path, job: Job, *, lossy: bool, progress: Progress) -> Restored:
         """As `Tools.restore`."""

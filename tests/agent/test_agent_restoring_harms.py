@@ -23,7 +23,7 @@ from eco.testing import MemoryStore
 from tests.agent.test_agent_restoring_for_real import backed_up, claimed
 from tests.etcd.servers import founders, serving
 from tests.etcd.stored import Stored, garble, rot
-from tests.etcd.test_extract import DEADLY, appended, flipped, spoil
+from tests.etcd.test_extract import DEADLY, Bench, appended, flipped, spoil
 from tests.etcd.workbench import VERSIONS
 from tests.support import wait_until
 
@@ -258,3 +258,45 @@ async def test_what_a_log_gave_does_not_rank_by_the_term_behind_its_damage(
     disk = offered(data.look(running=False), worker.work, 2)
     data.close()
     assert (disk.last_term, disk.last_index) == (term, own.consistent_index)
+
+
+@pytest.mark.parametrize("later", [1, 30])
+async def test_a_log_that_breaks_off_in_replaced_entries_goes_on_from_a_snapshot_of_a_lower_index(
+    etcd_binaries: Binaries, addresses: Addresses, tmp_path: Path, later: int
+) -> None:
+    """A deposed leader's log is damaged where the next one's entries begin to replace its last ones."""
+    bench = Bench(tmp_path, etcd_binaries, addresses, EtcdClient(), Stored())
+    servers, archive = bench.cluster(), Archive(MemoryStore(), "k")
+    async with serving(servers, bench.client):
+        await bench.stored.put(servers[0], "early")
+        deposed = await bench.undecided(servers)
+        member = deposed.directory / "member"
+        for _ in range(20):
+            appended(member, b"")
+        _, end = wal.read_to_end(deposed.wal)
+        early, others = (member / DATABASE).read_bytes(), [server for server in servers if server is not deposed]
+        for server in others:
+            server.start()
+        await others[0].served(bench.client)
+        deposed.start()
+        await deposed.served(bench.client)
+        await bench.stored.put(deposed, "stored")
+        spare = await backed_up(deposed, bench.client, archive)
+        await bench.stored.put(deposed, *map(key, range(later)))
+        truth = await bench.stored.everything(deposed)
+    assert end is not None
+    (member / DATABASE).write_bytes(early)
+    with end.segment.open("r+b") as file:
+        file.seek(end.offset)
+        file.write(b"\xa5" * 16)
+    data, side = claimed(deposed, Pledge(2, ()))
+    worker = Restoring(data, archive, EtcdTools(etcd_binaries, 1000), now, lambda: None)
+
+    await worker.begin(Job(side, member, "a", deposed.at.peer_url, spares=(spare,)))
+    await wait_until(lambda: not worker.work.busy, 120, "it is made ready")
+
+    restored = data.look(running=False).restored
+    data.close()
+    await bench.stored.close()
+    assert restored is not None
+    assert (restored.term, restored.revision - 1) == (spare.term, len(truth))

@@ -652,7 +652,7 @@ FOUND = (
     mutant(
         "found: a log is dropped for an old database of its own",
         "eco/agent/restoring.py",
-        "if own.kept_index >= own.last_index or (spares == () and loan is None):",
+        "if own.is_all or (spares == () and loan is None):",
         "if True:",
         "tests/agent/test_agent_restoring_for_real.py::test_a_log_whose_database_is_too_old_or_unreadable_goes_on_from_a_snapshot",
     ),
@@ -1929,7 +1929,7 @@ FOUND = (
     mutant(
         "found: a log goes on from a spare to its end or not at all",
         "eco/agent/restoring.py",
-        "if extracted.kept_index > kept:",
+        "if extracted.kept > kept:",
         "if False:",
         "tests/agent/test_agent_restoring_for_real.py::test_a_log_whose_database_is_lost_is_kept_up_to_an_entry_that_etcd_dies_of",
     ),
@@ -1943,8 +1943,8 @@ FOUND = (
     mutant(
         "found: a log that ends at its damage is taken for more than a part",
         "eco/agent/restoring.py",
-        "place, own.kept_index)",
-        "place, 0)",
+        "place, own.kept)",
+        "place, (0, 0))",
         "tests/agent/test_agent_restoring_harms.py::test_what_can_still_be_had_is_kept[60-sound-45-True-sound-(30,)]",
     ),
     mutant(
@@ -2020,8 +2020,8 @@ FOUND = (
     mutant(
         "found: older spares are awaited behind a damage",
         "eco/agent/restoring.py",
-        "(spent or extracted.kept_index",
-        "(False or extracted.kept_index",
+        "(spent or extracted.is_all",
+        "(False or extracted.is_all",
         "tests/agent/test_agent_restoring_harms.py::test_no_snapshot_is_awaited_that_is_older_than_one_which_ends_at_the_damage",
     ),
     mutant(
