@@ -32,7 +32,7 @@ from eco.core.model import (
     Verdict,
 )
 from eco.core.sight import Known
-from eco.core.survivors import highest_revision, preceding
+from eco.core.survivors import highest_revision, lendable, preceding
 from eco.core.view import view_of
 from eco.errors import Refused, Unavailable
 from eco.etcd.holdings import is_locked
@@ -121,7 +121,8 @@ class Claiming(Struct, frozen=True):
         spares = preceding(view, step.source) if isinstance(step.source, DataSet) else ()
         wary = Holding.DAMAGED in {view.holding, *(report.holding for report in view.reports.values())}
         wary |= isinstance(source, Snapshot) and self._of_another_etcd(source)
-        await self.world.restoring.begin(Job(side, source, o.me, peer_url, beyond, spares, wary, step.loan))
+        most = lendable(view, step.source) if isinstance(step.source, DataSet) else None
+        await self.world.restoring.begin(Job(side, source, o.me, peer_url, beyond, spares, wary, step.loan, most))
         return f"generation {step.number} is being made ready from {_source(side, o.me)}"
 
     async def lend(self, step: Lend, o: Observation) -> str:

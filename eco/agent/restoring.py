@@ -163,7 +163,8 @@ class Job:
     the highest revision that clients may have seen, `spares` are snapshots that a data set's log may go on from,
     should its own database be garbage, None while they are not known. `wary`: etcd has died of somebody's data, which
     may have been made of this very source, or another version has written the snapshot; so nothing is made ready that
-    etcd was not seen to start on. `loan` is the database that is asked for where no spare will do.
+    etcd was not seen to start on. `loan` is the database that is asked for where no spare will do;
+    `lendable` are term and index of an entry beyond which no lender has come, where that is known.
     """
 
     side: Side
@@ -174,6 +175,7 @@ class Job:
     spares: tuple[Snapshot, ...] | None = dataclasses.field(default=(), compare=False)
     wary: bool = dataclasses.field(default=False, compare=False)
     loan: Loan | None = dataclasses.field(default=None, compare=False)
+    lendable: tuple[int, int] | None = dataclasses.field(default=None, compare=False)
 
 
 class Restoring:
@@ -365,7 +367,8 @@ class Restoring:
             if spared is None or (spared.dropped and _is_io_error(fault)):
                 raise
             return spared
-        loan = None if own.how is How.PART else job.loan  # the log has gone on, up to an entry that etcd dies of
+        lags = own.spent and job.lendable is not None and job.lendable <= own.kept
+        loan = None if lags or own.how is How.PART else job.loan  # no database leads past an entry that etcd dies of
         spares = job.spares and tuple(s for s in job.spares if not own.spent or _is_beyond(s, own.kept))
         if own.is_all or (spares == () and loan is None):
             return own

@@ -498,14 +498,24 @@ def preceding(view: View, log: DataSet) -> tuple[Snapshot, ...] | None:
     return tuple(s for place, s in enumerate(ours) if place < SPARES or s.key in lent)
 
 
-def loan(view: View, log: DataSet) -> Loan | None:
-    """Of the other survivors of a log's generation whose database is not in the store, the one with most, and last who
-    is hindered; None where there is none. A snapshot that has more does not excuse one: it may be rotten."""
+def _lenders(view: View, log: DataSet) -> list[DataSet]:
+    """The data of the other survivors of a log's generation whose database is not in the store. A snapshot that has
+    more does not excuse one: it may be rotten."""
     stored = {s.key for s in archive.snapshots} if (archive := archive_of(view)) else set()
-    willing = {r.name: r for r in view.reports.values() if r.lends and stored.isdisjoint(r.lent)}
-    theirs = [s for s in data_sets(view) if s.holder in willing and (s.place, s.generation) == (MEMBER, log.generation)]
-    first = max(theirs, key=lambda s: (not hindrance(view, willing[s.holder]), _last(s)), default=None)
-    return Loan(first.holder, len(willing[first.holder].lent)) if first is not None else None
+    willing = {r.name for r in view.reports.values() if r.lends and stored.isdisjoint(r.lent)}
+    return [s for s in data_sets(view) if s.holder in willing and (s.place, s.generation) == (MEMBER, log.generation)]
+
+
+def loan(view: View, log: DataSet) -> Loan | None:
+    """Of those who could lend, the one with most, and last who is hindered; None where there is none."""
+    theirs = _lenders(view, log)
+    first = max(theirs, key=lambda s: (not hindrance(view, view.reports[s.holder]), _last(s)), default=None)
+    return Loan(first.holder, len(view.reports[first.holder].lent)) if first is not None else None
+
+
+def lendable(view: View, log: DataSet) -> tuple[int, int]:
+    """Term and index of the last entry that a database which could be lent may have come to."""
+    return max(((s.last_term, s.last_index) for s in _lenders(view, log)), default=(0, 0))
 
 
 def hindrance(view: View, lender: Report) -> str:

@@ -3070,4 +3070,11 @@ FOUND = (
         "if True or",
         "tests/agent/test_agent_restoring_harms.py::test_no_snapshot_is_awaited_that_is_older_than_one_which_ends_at_the_damage",
     ),
+    mutant(
+        "found: a database is awaited that cannot lead past the damage",
+        "eco/agent/restoring.py",
+        "if lags or own.how",
+        "if own.how",
+        "tests/sim/test_lent_databases.py::test_only_who_has_come_beyond_the_damage_of_a_log_is_awaited_for_its_database",
+    ),
 )

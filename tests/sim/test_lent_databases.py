@@ -402,3 +402,24 @@ def test_a_lender_whose_pledge_the_store_has_forgotten_is_awaited_with_a_way_out
         await stage.until(lambda _: "has not frozen its data); see to that" in said(longest), WELL, "said")
 
     told("abcd", story)
+
+
+@pytest.mark.parametrize("further", [False, True])
+def test_only_who_has_come_beyond_the_damage_of_a_log_is_awaited_for_its_database(*, further: bool) -> None:
+    async def story(stage: Stage) -> None:
+        early = serving(stage).committed
+        longest, behind = await bereave(stage)
+        files = longest.volume.files
+        assert files is not None
+        assert files.log is not None
+        files.rotten = files.baseless = False
+        files.damage, files.breaks = "a bit has flipped", early if further else files.log.before
+        stage.judge.obeying = True
+
+        stage.store.upload = 100 * LONG
+        await stage.for_seconds(LONG)
+
+        assert (f"awaiting that of {behind.name}" in said(longest)) == further
+        assert further or stage.judge.charters[2].by == longest.name
+
+    told("abc", story, loses=True)
