@@ -183,6 +183,8 @@ class Agent:
         )  # fmt: skip
         if self._world.binaries.version.warning:
             log.warning("%s", self._world.binaries.version.warning)
+        if lived:  # a damaged or frozen log is read whole, once: the watchdog would not leave the loop time for that
+            await asyncio.to_thread(self._loop.looker.look_at_disk)
         await self._live()
         if self._loop.intent.dismissed:
             await self._part()

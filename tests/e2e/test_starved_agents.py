@@ -7,13 +7,18 @@ import os
 import resource
 import socket
 import threading
+import time
 from contextlib import contextmanager, suppress
+from itertools import pairwise
 from typing import TYPE_CHECKING
 
 import pytest
+from google_crc32c import extend
 
+from eco.etcd import tail, wal
 from tests.e2e.patience import eventually, throughout
 from tests.e2e.processes import memory_bytes
+from tests.e2e.recovery import power_off
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -71,6 +76,33 @@ def test_an_agent_that_hangs_is_killed_by_its_watchdog_and_its_etcd_goes_on_row5
     trio.healthy(within=10)
     assert (node.etcd_pid(), trio.ids()) == (etcd, ids)
     assert trio.ledger.failures(since) == []
+
+
+def test_an_agent_tells_its_watchdog_that_it_lives_while_it_reads_a_long_damaged_log(trio: Fleet) -> None:
+    """That is most of its start. Were it killed for it, the next one would read the log again."""
+    node, name = trio["c"], f"eco-reading-{os.getpid()}"
+    power_off([node])
+    log, end = wal.read_to_end(node.data / "member" / "wal")
+    assert end is not None
+    with end.segment.open("r+b") as file:
+        file.seek(end.offset)
+        crc = end.crc
+        for index in range(log.last_index + 1, log.last_index + 300_000):
+            entry = tail.fields(0, log.last_term, index)
+            file.write(tail.framed(wal.ENTRY, crc := extend(crc, entry), entry))
+        file.write(tail.framed(wal.ENTRY, crc ^ 1, entry) * 2)
+    node.env = {**node.env, "NOTIFY_SOCKET": f"@{name}", "WATCHDOG_USEC": "150000"}
+
+    beats: list[float] = []
+    with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as heard:
+        heard.bind(f"\0{name}")
+        heard.settimeout(60)
+        node.revive()
+        while not any(node.data.glob("eco/old/*")):
+            heard.recv(100)
+            beats.append(time.monotonic())
+
+    assert max(later - earlier for earlier, later in pairwise(beats)) < (beats[-1] - beats[0]) / 2
 
 
 def starve(node: Node) -> None:
