@@ -39,6 +39,7 @@ if TYPE_CHECKING:
     from tests.e2e.harness import Fleet, Node
 
 FREEZES = 30.0
+MARKED = "to be damaged"
 
 
 def test_a_group_that_grows_in_the_middle_of_a_recovery_is_grown_after_it_row37(
@@ -133,7 +134,7 @@ def test_the_longest_log_goes_on_behind_its_damage_from_another_survivors_databa
     paused = fleet["a"].pause_etcd()
     early = database.read_bytes()
     fleet["a"].resume_etcd(paused)
-    fleet["a"].etcd.put("to be damaged", "x")
+    fleet["a"].etcd.put(MARKED, "x")
     fleet.ledger.flowing()
     power_off([fleet["b"]])
     fleet.ledger.flowing()
@@ -141,8 +142,7 @@ def test_the_longest_log_goes_on_behind_its_damage_from_another_survivors_databa
     since = power_off([fleet["a"], fleet["c"]])
     destroy([fleet["c"]])
     database.write_bytes(early)
-    for log in wal(fleet["a"]):
-        log.write_bytes(log.read_bytes().replace(b"to be damaged", b"to be damagex"))
+    damage_the_marked_entry(fleet["a"])
     for snapshot in snapshots(fleet):
         spoil_snapshot(snapshot)
     fleet.start()
@@ -171,6 +171,11 @@ def test_all_nodes_that_come_back_with_other_addresses_lose_nothing_row41(new_fl
 
 def wal(node: Node) -> list[Path]:
     return sorted((node.data / "member" / "wal").glob("*.wal"))
+
+
+def damage_the_marked_entry(node: Node) -> None:
+    for log in wal(node):
+        log.write_bytes(log.read_bytes().replace(MARKED.encode(), b"to be damagex"))
 
 
 def cut_to_the_header(node: Node) -> None:
@@ -224,15 +229,14 @@ def test_an_only_survivor_without_its_database_goes_on_from_a_snapshot_behind_it
     fleet = new_fleet(extra=QUICK).born()
     fleet.expect_panics("panic|fatal|goroutine|crc mismatch")
     cluster, survivor = newest(fleet)[1], fleet.leader()
-    survivor.etcd.put("to be damaged", "x")
+    survivor.etcd.put(MARKED, "x")
     fleet.ledger.flowing()
     survivor.ask("snapshot")
     fleet.ledger.flowing()
     since = power_off(fleet.nodes.values())
     destroy(others(fleet, survivor))
     spoil_the_database(survivor)
-    for log in wal(survivor):
-        log.write_bytes(log.read_bytes().replace(b"to be damaged", b"to be damagex"))
+    damage_the_marked_entry(survivor)
 
     fleet.start()
 
