@@ -82,6 +82,14 @@ def _is_nowhere() -> bool:
 def _unwind_on(*numbers: signal.Signals) -> None:
     """End as by Ctrl-C, through every `finally`: a snapshot that is read lies on the disk, decrypted. What is ignored
     stays so (`nohup`)."""
+    import asyncio  # noqa: PLC0415  # other commands may do without
+
+    def unwind(number: int, _frame: object) -> None:
+        try:  # this may have interrupted a finalizer, which would swallow the exit
+            asyncio.get_running_loop().call_soon_threadsafe(sys.exit, 128 + number)
+        except RuntimeError:
+            sys.exit(128 + number)
+
     for number in numbers:
         if signal.getsignal(number) is signal.SIG_DFL:
-            signal.signal(number, lambda number, _: sys.exit(128 + number))
+            signal.signal(number, unwind)

@@ -2,10 +2,13 @@
 
 from __future__ import annotations
 
+import asyncio
 import re
 import signal
 import subprocess
 import sys
+import weakref
+from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -17,7 +20,7 @@ from eco.cli import main
 from eco.cli.app import app
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Callable, Iterator
 
     from tests.cli.conftest import Eco
 
@@ -115,6 +118,14 @@ def test_a_snapshot_command_unwinds_when_it_is_told_to_end(monkeypatch: pytest.M
         assert callable(handler)
         with pytest.raises(SystemExit, match=str(128 + number)):
             handler(number, None)
+        with pytest.raises(SystemExit, match=str(128 + number)):
+            asyncio.run(told_in_a_finalizer(partial(handler, number, None)))
+
+
+async def told_in_a_finalizer(handler: Callable[[], object]) -> None:
+    """A signal comes while garbage is collected, and the work goes on for a turn of the loop."""
+    weakref.finalize(set(), handler)
+    await asyncio.sleep(0)
 
 
 def test_run_imports_neither_the_parser_nor_the_tables(tmp_path: Path) -> None:
