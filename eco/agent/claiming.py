@@ -126,7 +126,7 @@ class Claiming(Struct, frozen=True):
         return f"generation {step.number} is being made ready from {_source(side, o.me)}"
 
     async def lend(self, step: Lend, o: Observation) -> str:
-        """As it lies there: all that it holds was committed, whereas my log may end in entries that were replaced."""
+        """Have it begun: the database is read, and my data stays as it is."""
         disk, view = seen.disk(o), view_of(o)
         save = partial(
             self.world.archive.save,
@@ -137,7 +137,7 @@ class Claiming(Struct, frozen=True):
             etcd_version=str(self.world.binaries.version),
             members=tuple(sorted({v.name for voters in view.voter_sets for v in voters})),
         )
-        await self.world.restoring.lend(step.number, view.my_id, save)
+        await self.world.restoring.lend(step.number, view.my_id, save, whole=step.whole)
         return "my database is being stored"
 
     def _of_another_etcd(self, snapshot: Snapshot) -> bool:

@@ -177,6 +177,10 @@ class Job:
     loan: Loan | None = dataclasses.field(default=None, compare=False)
     lendable: tuple[int, int] | None = dataclasses.field(default=None, compare=False)
 
+    def outruns_lenders(self, extracted: extract.Extracted) -> bool:
+        """Whether the log breaks off there, and no lender has come further."""
+        return extracted.spent and self.lendable is not None and self.lendable <= extracted.kept
+
 
 class Restoring:
     """At most one job at a time. `ended` is called when one comes to its end."""
@@ -220,10 +224,11 @@ class Restoring:
         await self._clear(job.side.number, job.side.source)
         self._job, self._task = job, asyncio.create_task(self._run(job, self._lenders))
 
-    async def lend(self, number: int, whose: Id, save: Callable[..., Awaitable[Snapshot]]) -> None:
-        """Instead of any job, `save` the database of my member as `Archive.save` does, for the claim `number`."""
+    async def lend(self, number: int, whose: Id, save: Callable[..., Awaitable[Snapshot]], *, whole: bool) -> None:
+        """Instead of any job, `save` the database of my member as `Archive.save` does, for the claim `number`: as it
+        lies there, or with the `whole` log applied."""
         await self._clear(number, "")
-        self._job, self._task = None, asyncio.create_task(self._lend(whose, save))
+        self._job, self._task = None, asyncio.create_task(self._lend(whose, save, whole=whole))
 
     async def _clear(self, number: int, source: str) -> None:
         """End what is under way, and show other work as begun. What was found out for the same number is kept."""
@@ -281,11 +286,9 @@ class Restoring:
             self._work = replace(self._work, busy=False, failed="", stage="ready", fraction=1.0)
         self._ended()
 
-    async def _lend(self, whose: Id, save: Callable[..., Awaitable[Snapshot]]) -> None:
+    async def _lend(self, whose: Id, save: Callable[..., Awaitable[Snapshot]], *, whole: bool) -> None:
         try:
-            db = await self._tools.own_database(self._data.place(MEMBER) / "member", whose)
-            size = max(_size(db), 1)
-            stored = await save(streamed(db), progress=lambda came: self._tell("store", came / size))
+            stored = await self._stored(whose, save, whole=whole)
         except (Corrupt, RecordsOnly) as fault:
             _logger.warning("My database cannot be lent: %s", fault, extra={"event": "snapshot.failed"})
             self._work = replace(self._work, busy=False, failed="", lent=(*self._work.lent, ""))
@@ -295,6 +298,20 @@ class Restoring:
             _logger.info("My database is stored: %s.", stored.key, extra={"event": "snapshot.done", "key": stored.key})
             self._work = replace(self._work, busy=False, failed="", lent=(*self._work.lent, stored.key))
         self._ended()
+
+    async def _stored(self, whose: Id, save: Callable[..., Awaitable[Snapshot]], *, whole: bool) -> Snapshot:
+        """What only the log holds is not known to be committed, which the snapshot says."""
+        member, scratch, unsure = self._data.place(MEMBER) / "member", self._data.scratch(), 0
+        db = await self._tools.own_database(member, whose)
+        try:
+            if whole:
+                extracted = await self._tools.extract(member, scratch, self._tell)
+                with explained(db):
+                    db, unsure = extracted.db, max(0, extracted.kept_index - bolt.read(db).consistent_index)
+            size = max(_size(db), 1)
+            return await save(streamed(db), unsure=unsure, progress=lambda came: self._tell("store", came / size))
+        finally:
+            await _remove(scratch)
 
     async def _make(self, job: Job) -> None:
         """Make it ready from nothing. What the source lacks is said, and for what was dropped revisions are raised."""
@@ -367,8 +384,8 @@ class Restoring:
             if spared is None or (spared.dropped and _is_io_error(fault)):
                 raise
             return spared
-        lags = own.spent and job.lendable is not None and job.lendable <= own.kept
-        loan = None if lags or own.how is How.PART else job.loan  # no database leads past an entry that etcd dies of
+        kills = own.how is How.PART  # no database leads past an entry that etcd dies of
+        loan = None if kills or job.outruns_lenders(own) else job.loan
         spares = job.spares and tuple(s for s in job.spares if not own.spent or _is_beyond(s, own.kept))
         if own.is_all or (spares == () and loan is None):
             return own
@@ -394,7 +411,7 @@ class Restoring:
         """
         if job.spares is None:
             raise Unavailable("its log does not go on from its database, and the snapshots are not known yet")
-        best, missed = None, None
+        best, missed, loan = None, None, job.loan
         for snapshot in job.spares:
             try:
                 spare = await self._spare(snapshot, place)
@@ -406,16 +423,17 @@ class Restoring:
             except Corrupt as fault:
                 _logger.warning("%s does not go on from %s: %s", member, snapshot.key, fault)
             else:
-                spent = extracted.spent and not (job.loan or missed)
+                loan = None if job.outruns_lenders(extracted) else loan
+                spent = extracted.spent and not (loan or missed)
                 if extracted.kept >= kept and (spent or extracted.is_all):
                     return extracted
                 if extracted.kept > kept:
                     best, kept = snapshot, extracted.kept
             with explained(place):
                 spare.unlink(missing_ok=True)
-        if job.loan is not None:
-            self._work = replace(self._work, borrows=job.loan, asked_at=self._now())
-            raise Unavailable(f"its log needs another database: that of {job.loan.lender} is asked for")
+        if loan is not None:
+            self._work = replace(self._work, borrows=loan, asked_at=self._now())
+            raise Unavailable(f"its log needs another database: that of {loan.lender} is asked for")
         if missed:
             raise missed
         return await self._sound(job, member, place, await self._spare(best, place)) if best else None

@@ -597,10 +597,12 @@ class Disk(Struct, frozen=True):
 
 
 class Loan(Struct, frozen=True):
-    """What a log without a database asks for: that of `lender`, who has stored it so many times `before`, in vain."""
+    """What a log without a database asks for: that of `lender`, who has stored it so many times `before`, in vain.
+    `whole`: with every entry of the lender's log applied, as it has not come far enough without."""
 
     lender: str
     before: int = 0
+    whole: bool = False
 
 
 class Work(Struct, frozen=True):

@@ -170,17 +170,18 @@ def frozen(view: View, memory: Memory, policy: Policy) -> Step:
 def lend(view: View, memory: Memory) -> Step | None:
     """A log that has lost its database goes on from any other of its generation that it reaches back to (Raft 5.3).
     No loan is spent on who would look for it in another copy of the store."""
-    mine = Loan(view.o.me, len(view.lent))
-    asking = sorted(n for n, r in view.reports.items() if r.borrows == mine and n not in memory.cautions.parted)
+    mine = {Loan(view.o.me, len(view.lent), whole) for whole in (False, True)}
+    asking = {n: r.borrows for n, r in view.reports.items() if r.borrows in mine and n not in memory.cautions.parted}
     if not asking or not view.lends:
         return None
-    work, why = view.o.work, f"the log of {listed(asking)} needs a database to go on from"
+    work, why = view.o.work, f"the log of {listed(sorted(asking))} needs a database to go on from"
     if work.number == view.next_number and work.is_lending:
         if work.busy:
             return Hold(f"{why}: storing mine, {work.fraction:.0%}")
         if work.not_before > view.o.now:
             return Hold(f"{why}, and mine could not be stored: {work.failed}; next try soon")
-    return Lend(view.next_number, f"{why}: store mine as a snapshot")
+    whole = all(asked and asked.whole for asked in asking.values())
+    return Lend(view.next_number, f"{why}: store mine as a snapshot{', with all of my log' if whole else ''}", whole)
 
 
 def outlived(view: View, memory: Memory) -> Burn | None:

@@ -71,10 +71,12 @@ class Restore(Struct, frozen=True):
 
 
 class Lend(Struct, frozen=True):
-    """Begin to store my database, which is frozen for `number`, as a snapshot: a longer log has lost its own."""
+    """Begin to store my database, which is frozen for `number`, as a snapshot: a longer log has lost its own.
+    `whole`: with every entry of my log applied, on a copy."""
 
     number: int
     because: str
+    whole: bool = False
 
 
 class Swap(Struct, frozen=True):

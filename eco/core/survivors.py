@@ -498,24 +498,33 @@ def preceding(view: View, log: DataSet) -> tuple[Snapshot, ...] | None:
     return tuple(s for place, s in enumerate(ours) if place < SPARES or s.key in lent)
 
 
-def _lenders(view: View, log: DataSet) -> list[DataSet]:
-    """The data of the other survivors of a log's generation whose database is not in the store. A snapshot that has
-    more does not excuse one: it may be rotten."""
-    stored = {s.key for s in archive.snapshots} if (archive := archive_of(view)) else set()
-    willing = {r.name for r in view.reports.values() if r.lends and stored.isdisjoint(r.lent)}
-    return [s for s in data_sets(view) if s.holder in willing and (s.place, s.generation) == (MEMBER, log.generation)]
+def _loans(view: View, log: DataSet) -> dict[DataSet, Loan]:
+    """What the other survivors of a log's generation could still lend, by their data."""
+    theirs = (s for s in data_sets(view) if (s.place, s.generation) == (MEMBER, log.generation))
+    offers = ((s, _offer(view, s, report)) for s in theirs if (report := view.reports.get(s.holder)) and report.lends)
+    return {s: offer for s, offer in offers if offer is not None}
+
+
+def _offer(view: View, data: DataSet, lender: Report) -> Loan | None:
+    """First the database as it lies there, for all in it was committed; then with the tail of its log, which leads
+    further and may have been replaced. A snapshot that has more excuses neither: it may be rotten."""
+    archive = archive_of(view)
+    stored = [s for s in archive.snapshots if s.key in lender.lent] if archive else []
+    if all(s.unsure for s in stored):
+        return Loan(lender.name, len(lender.lent))
+    return Loan(lender.name, len(lender.lent), whole=True) if len(stored) == 1 and beyond(data, stored[0]) else None
 
 
 def loan(view: View, log: DataSet) -> Loan | None:
     """Of those who could lend, the one with most, and last who is hindered; None where there is none."""
-    theirs = _lenders(view, log)
-    first = max(theirs, key=lambda s: (not hindrance(view, view.reports[s.holder]), _last(s)), default=None)
-    return Loan(first.holder, len(view.reports[first.holder].lent)) if first is not None else None
+    loans = _loans(view, log)
+    first = max(loans, key=lambda s: (not hindrance(view, view.reports[s.holder]), _last(s)), default=None)
+    return loans[first] if first is not None else None
 
 
 def lendable(view: View, log: DataSet) -> tuple[int, int]:
     """Term and index of the last entry that a database which could be lent may have come to."""
-    return max(((s.last_term, s.last_index) for s in _lenders(view, log)), default=(0, 0))
+    return max(((s.last_term, s.last_index) for s in _loans(view, log)), default=(0, 0))
 
 
 def hindrance(view: View, lender: Report) -> str:

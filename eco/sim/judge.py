@@ -411,7 +411,9 @@ class Judge:
             if machine is founder or not network.etcd_alone
         ]
         bases = [self.stored[key].log for key in self._sound_snapshots()]
-        bases += [f.applied for m in heard if (f := m.volume.files) and f.applied and not f.rotten]
+        lenders = [f for m in heard if (f := m.volume.files) and not f.rotten]
+        bases += [f.applied for f in lenders if f.applied]
+        bases += [f.log for f in lenders if f.applied and f.log and not (f.torn or f.breaks or f.outdated)]
         logs = [one for machine in heard for one in self.logs(machine.name, machine.volume, bases)]
         if self._stage.policy.recovery_waits:
             return logs

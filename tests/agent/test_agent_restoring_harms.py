@@ -6,6 +6,7 @@ first damage behind these. The furthest of all such ways is what a recovery owes
 
 from __future__ import annotations
 
+import dataclasses
 import itertools
 import random
 from typing import TYPE_CHECKING, NamedTuple
@@ -144,6 +145,33 @@ async def damaged_behind(database: str, server: Server, archive: Archive, sound:
     if database == "begun anew":
         server.start()
         server.ended(20)
+
+
+@pytest.mark.parametrize("further", [False, True])
+async def test_a_log_with_two_damages_awaits_only_a_lender_that_has_come_past_the_second(
+    etcd_binaries: Binaries, addresses: Addresses, tmp_path: Path, *, further: bool
+) -> None:
+    (server,), client, stored = founders(etcd_binaries.etcd, addresses.several(1), tmp_path), EtcdClient(), Stored()
+    archive, member, snapshots = Archive(MemoryStore(), "k"), server.directory / "member", {}
+    async with serving([server], client):
+        for count in range(30, KEYS + 1, 30):
+            await stored.put(server, *map(key, range(count - 30, count)))
+            snapshots[count] = await backed_up(server, client, archive)
+        server.kill()
+    await stored.close()
+    await damaged_behind("sound", server, archive, snapshots[30])
+    spoil(member, flipped, key(105))
+    data, side = claimed(server, Pledge(2, ()))
+    worker = Restoring(data, archive, EtcdTools(etcd_binaries, 1000), now, lambda: None)
+    loan, lender = Loan("b"), snapshots[KEYS if further else 90]
+    job = Job(side, member, "a", server.at.peer_url, spares=(snapshots[60],), loan=loan)
+
+    await worker.begin(dataclasses.replace(job, lendable=(lender.term, lender.consistent_index)))
+    await wait_until(lambda: not worker.work.busy, 120, "it is made ready, or awaits a database")
+
+    restored = data.look(running=False).restored
+    data.close()
+    assert (restored and restored.revision - 1, worker.work.borrows) == ((None, loan) if further else (105, None))
 
 
 @pytest.mark.parametrize("behind", ["is stored", "is lent", "is not to be had"])

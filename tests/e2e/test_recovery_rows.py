@@ -122,27 +122,34 @@ def test_the_longest_log_goes_on_from_another_survivors_database_row11(new_fleet
 
 
 @pytest.mark.long
+@pytest.mark.parametrize("damaged", ["a", "ab"])
 def test_the_longest_log_goes_on_behind_its_damage_from_another_survivors_database_row12(
-    new_fleet: Callable[..., Fleet],
+    new_fleet: Callable[..., Fleet], damaged: str
 ) -> None:
-    """Its own database is sound, and has not come as far as the damage."""
+    """Who is `damaged` has a sound database that has not come as far as any damage. Where both are, at different
+    entries, only the two logs together hold every write."""
     fleet = new_fleet(extra=QUICK).born()
     fleet.expect_panics("panic|fatal|goroutine|crc mismatch")
-    cluster, database = newest(fleet)[1], fleet["a"].data / "member" / "snap" / "db"
+    cluster = newest(fleet)[1]
     lead(fleet, fleet["a"])
     eventually(lambda: snapshots(fleet), 30, "the first snapshot")
-    paused = fleet["a"].pause_etcd()
-    early = database.read_bytes()
-    fleet["a"].resume_etcd(paused)
-    fleet["a"].etcd.put(MARKED, "x")
-    fleet.ledger.flowing()
+    early = {}
+    for node in (fleet[name] for name in damaged):
+        paused, database = node.pause_etcd(), node.data / "member" / "snap" / "db"
+        early[database] = database.read_bytes()
+        node.resume_etcd(paused)
+    for name in damaged:
+        fleet["a"].etcd.put(f"{MARKED} on {name}", "x")
+        fleet.ledger.flowing()
     power_off([fleet["b"]])
     fleet.ledger.flowing()
 
     since = power_off([fleet["a"], fleet["c"]])
     destroy([fleet["c"]])
-    database.write_bytes(early)
-    damage_the_marked_entry(fleet["a"])
+    for database, content in early.items():
+        database.write_bytes(content)
+    for name in damaged:
+        damage_the_marked_entry(fleet[name], f"{MARKED} on {name}")
     for snapshot in snapshots(fleet):
         spoil_snapshot(snapshot)
     fleet.start()
@@ -173,9 +180,9 @@ def wal(node: Node) -> list[Path]:
     return sorted((node.data / "member" / "wal").glob("*.wal"))
 
 
-def damage_the_marked_entry(node: Node) -> None:
+def damage_the_marked_entry(node: Node, mark: str = MARKED) -> None:
     for log in wal(node):
-        log.write_bytes(log.read_bytes().replace(MARKED.encode(), b"to be damagex"))
+        log.write_bytes(log.read_bytes().replace(mark.encode(), mark.upper().encode()))
 
 
 def cut_to_the_header(node: Node) -> None:

@@ -1215,7 +1215,7 @@ FOUND = (
     mutant(
         "found: no database is borrowed",
         "eco/agent/restoring.py",
-        "        if job.loan is not None:\n",
+        "        if loan is not None:\n",
         "        if False:\n",
         "tests/sim/test_lent_databases.py::test_nothing_is_lost_however_slow_the_store_is",
     ),
@@ -3073,8 +3073,29 @@ FOUND = (
     mutant(
         "found: a database is awaited that cannot lead past the damage",
         "eco/agent/restoring.py",
-        "if lags or own.how",
-        "if own.how",
+        "if kills or job.outruns_lenders(own)",
+        "if kills",
         "tests/sim/test_lent_databases.py::test_only_who_has_come_beyond_the_damage_of_a_log_is_awaited_for_its_database",
+    ),
+    mutant(
+        "found: a database is awaited that cannot lead past the second damage",
+        "eco/agent/restoring.py",
+        "loan = None if job.outruns_lenders(extracted) else loan",
+        "pass",
+        "tests/agent/test_agent_restoring_harms.py::test_a_log_with_two_damages_awaits_only_a_lender_that_has_come_past_the_second",
+    ),
+    mutant(
+        "found: the tail of a log is never lent",
+        "eco/core/survivors.py",
+        "if len(stored) == 1 and beyond(data, stored[0])",
+        "if False",
+        "tests/sim/test_lent_databases.py::test_two_logs_are_joined_where_no_database_leads_to_the_longer",
+    ),
+    mutant(
+        "found: a lent tail excuses the database",
+        "eco/core/survivors.py",
+        "if all(s.unsure for s in stored):",
+        "if not stored:",
+        "tests/sim/test_lent_databases.py::test_a_tail_that_was_replaced_does_not_stand_in_for_a_lent_database_that_has_rotted",
     ),
 )

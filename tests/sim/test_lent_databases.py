@@ -74,6 +74,50 @@ def test_nothing_is_lost_however_slow_the_store_is(upload: float, listing: float
     told("abc", story)
 
 
+async def bereave_beside_a_tail(stage: Stage) -> tuple[Machine, Machine]:
+    """As `bereave`, and the longest log begins behind the other's database, where that one's log ends."""
+    early = serving(stage).committed
+    longest, behind = await bereave(stage)
+    mine, other = longest.volume.files, behind.volume.files
+    assert mine is not None
+    assert other is not None
+    assert other.log is not None
+    mine.begins, other.applied = other.log.index, early
+    return longest, behind
+
+
+@pytest.mark.parametrize(("upload", "listing"), [(0, 0), (400, 0), (7, 20)])
+def test_two_logs_are_joined_where_no_database_leads_to_the_longer(upload: float, listing: float) -> None:
+    async def story(stage: Stage) -> None:
+        longest, _ = await bereave_beside_a_tail(stage)
+        stage.store.upload, stage.store.listing = upload, listing
+        before = len(stage.judge.stored)
+
+        await stage.until(founded(2), WELL + 2 * upload, "founded")
+
+        assert stage.judge.charters[2].by == longest.name
+        assert [each.snapshot.unsure > 0 for each in stage.judge.stored.values()][before:] == [False, True]
+
+    told("abc", story)
+
+
+def test_a_tail_that_was_replaced_does_not_stand_in_for_a_lent_database_that_has_rotted() -> None:
+    async def story(stage: Stage) -> None:
+        longest, behind = await bereave(stage)
+        files, before = behind.volume.files, set(stage.judge.stored)
+        assert files is not None
+        assert files.log is not None
+        files.log = files.log.then(files.log.term)
+        await stage.until(lambda _: set(stage.judge.stored) > before, WELL, "it is stored", every=INSTANT)
+
+        stage.rot(*set(stage.judge.stored) - before)
+
+        await stage.until(founded(2), WELL, "founded")
+        assert stage.judge.charters[2].by == longest.name
+
+    told("abc", story)
+
+
 @pytest.mark.parametrize("who", [0, 1])
 def test_nothing_is_lost_when_one_of_them_reboots_meanwhile(who: int) -> None:
     async def story(stage: Stage) -> None:
