@@ -407,7 +407,7 @@ class Restoring:
         """The log, gone on from the snapshot that takes it furthest; None where it is best left at the entry `kept`.
 
         Unless that is its end, raises `Unavailable` instead while a better may come: the job's loan, one that was
-        not to be had, or one in the place of a rotten one.
+        not to be had, or one in the place of a rotten one. A lender's log is asked for only once all were tried.
         """
         if job.spares is None:
             raise Unavailable("its log does not go on from its database, and the snapshots are not known yet")
@@ -431,7 +431,7 @@ class Restoring:
                     best, kept = snapshot, extracted.kept
             with explained(place):
                 spare.unlink(missing_ok=True)
-        if loan is not None:
+        if loan is not None and not (loan.whole and missed):
             self._work = replace(self._work, borrows=loan, asked_at=self._now())
             raise Unavailable(f"its log needs another database: that of {loan.lender} is asked for")
         if missed:

@@ -516,10 +516,14 @@ def _offer(view: View, data: DataSet, lender: Report) -> Loan | None:
 
 
 def loan(view: View, log: DataSet) -> Loan | None:
-    """Of those who could lend, the one with most, and last who is hindered; None where there is none."""
+    """Of those who could lend, the one with most; any database before a log, and last who is hindered. None where there
+    is none."""
     loans = _loans(view, log)
-    first = max(loans, key=lambda s: (not hindrance(view, view.reports[s.holder]), _last(s)), default=None)
-    return loans[first] if first is not None else None
+
+    def rank(data: DataSet) -> tuple[bool, bool, tuple[int, int, int]]:
+        return not hindrance(view, view.reports[data.holder]), not loans[data].whole, _last(data)
+
+    return loans[max(loans, key=rank)] if loans else None
 
 
 def lendable(view: View, log: DataSet) -> tuple[int, int]:

@@ -1215,7 +1215,7 @@ FOUND = (
     mutant(
         "found: no database is borrowed",
         "eco/agent/restoring.py",
-        "        if loan is not None:\n",
+        "        if loan is not None and not (loan.whole and missed):\n",
         "        if False:\n",
         "tests/sim/test_lent_databases.py::test_nothing_is_lost_however_slow_the_store_is",
     ),
@@ -3097,5 +3097,19 @@ FOUND = (
         "if all(s.unsure for s in stored):",
         "if not stored:",
         "tests/sim/test_lent_databases.py::test_a_tail_that_was_replaced_does_not_stand_in_for_a_lent_database_that_has_rotted",
+    ),
+    mutant(
+        "found: a tail is asked for before the database was tried",
+        "eco/agent/restoring.py",
+        " and not (loan.whole and missed)",
+        "",
+        "tests/sim/test_lent_databases.py::test_no_tail_is_awaited_for_a_lent_database_that_the_store_did_not_give_at_once",
+    ),
+    mutant(
+        "found: a tail is asked for before another's database",
+        "eco/core/survivors.py",
+        "not loans[data].whole",
+        "True",
+        "tests/sim/test_lent_databases.py::test_every_database_is_asked_for_before_any_tail",
     ),
 )

@@ -9,6 +9,7 @@ from msgspec.structs import replace
 
 from eco.core.model import MEMBER, Pledge, Presence
 from eco.core.survivors import SPARES
+from eco.core.view import LOANS
 from eco.sim.stage import Stage, healthy
 from tests.sim.stories import (
     AVAILABLE,
@@ -116,6 +117,68 @@ def test_a_tail_that_was_replaced_does_not_stand_in_for_a_lent_database_that_has
         assert stage.judge.charters[2].by == longest.name
 
     told("abc", story)
+
+
+async def next_loan(stage: Stage) -> str:
+    """The key of the next snapshot, as soon as it is stored."""
+    before = set(stage.judge.stored)
+    await stage.until(lambda _: set(stage.judge.stored) > before, WELL, "it is stored", every=INSTANT)
+    (key,) = set(stage.judge.stored) - before
+    return key
+
+
+def test_no_tail_is_awaited_for_a_lent_database_that_the_store_did_not_give_at_once() -> None:
+    async def story(stage: Stage) -> None:
+        longest, behind = await bereave(stage)
+        files = behind.volume.files
+        assert files is not None
+        assert files.log is not None
+        files.log = files.log.then(files.log.term)
+        await next_loan(stage)
+        stage.store.readers.add(behind.name)
+        await stage.until(lambda _: "making generation 2 ready" in said(longest), WELL, "it is tried", every=INSTANT)
+
+        stage.store.down = "503"
+        await stage.for_seconds(10)
+        stage.store.down = ""
+
+        await stage.until(founded(2), WELL, "founded")
+        assert stage.judge.charters[2].by == longest.name
+
+    told("abc", story)
+
+
+def test_no_loan_is_spent_on_a_tail_while_the_lent_database_rots() -> None:
+    async def story(stage: Stage) -> None:
+        longest, behind = await bereave(stage)
+        files = behind.volume.files
+        assert files is not None
+        assert files.log is not None
+        files.log = files.log.then(files.log.term)
+
+        for _ in range(LOANS - 1):
+            while stage.judge.stored[key := await next_loan(stage)].snapshot.unsure:
+                pass
+            stage.rot(key)
+
+        await stage.until(founded(2), WELL, "founded")
+        assert stage.judge.charters[2].by == longest.name
+
+    told("abc", story)
+
+
+def test_every_database_is_asked_for_before_any_tail() -> None:
+    """No tail is while a snapshot is not to be had, and then another's database may still do."""
+
+    async def story(stage: Stage) -> None:
+        await bereave_beside_a_tail(stage)
+        before = len(stage.judge.stored)
+
+        await stage.until(founded(2), WELL, "founded")
+
+        assert [each.snapshot.unsure > 0 for each in stage.judge.stored.values()][before:] == [False, False, True]
+
+    told("abcde", story)
 
 
 @pytest.mark.parametrize("who", [0, 1])
