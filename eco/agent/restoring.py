@@ -178,8 +178,12 @@ class Job:
     lendable: tuple[int, int] | None = dataclasses.field(default=None, compare=False)
 
     def outruns_lenders(self, extracted: extract.Extracted) -> bool:
-        """Whether the log breaks off there, and no lender has come further."""
-        return extracted.spent and self.lendable is not None and self.lendable <= extracted.kept
+        """Whether the log breaks off there, and no lender has come further. An entry that etcd dies of ends it, too,
+        once only more of a lender's log is to be had."""
+        from eco.etcd.extract import How  # noqa: PLC0415 - as the tools
+
+        ends = extracted.spent or (extracted.how is How.PART and self.loan is not None and self.loan.whole)
+        return ends and self.lendable is not None and self.lendable <= extracted.kept
 
 
 class Restoring:

@@ -3112,4 +3112,11 @@ FOUND = (
         "True",
         "tests/sim/test_lent_databases.py::test_every_database_is_asked_for_before_any_tail",
     ),
+    mutant(
+        "found: a tail is awaited that ends before a deadly entry",
+        "eco/agent/restoring.py",
+        "extracted.how is How.PART and self.loan is not None",
+        "False",
+        "tests/sim/test_lent_databases.py::test_no_tail_is_awaited_that_ends_before_an_entry_which_etcd_dies_of",
+    ),
 )

@@ -181,6 +181,24 @@ def test_every_database_is_asked_for_before_any_tail() -> None:
     told("abcde", story)
 
 
+def test_no_tail_is_awaited_that_ends_before_an_entry_which_etcd_dies_of() -> None:
+    async def story(stage: Stage) -> None:
+        longest, behind = await bereave(stage)
+        mine, other = longest.volume.files, behind.volume.files
+        assert mine is not None
+        assert other is not None
+        assert other.log is not None
+        mine.torn, other.log = True, other.log.then(other.log.term)
+        await next_loan(stage)
+
+        stage.store.readers.add(behind.name)
+
+        await stage.until(founded(2), WELL, "founded")
+        assert stage.judge.charters[2].by == longest.name
+
+    told("abc", story, loses=True)
+
+
 @pytest.mark.parametrize("who", [0, 1])
 def test_nothing_is_lost_when_one_of_them_reboots_meanwhile(who: int) -> None:
     async def story(stage: Stage) -> None:
