@@ -419,7 +419,8 @@ def age(view: View, source: Snapshot) -> float | None:
     seen, taken = instant(beat.at), instant(source.taken_at)
     if seen is None or taken is None or source.generation < beat.generation or fork(view, source):
         return None
-    lagged = (taken > seen or not source.voters) and view.beaten(source.generation) > source.consistent_index
+    sure = source.consistent_index - source.unsure  # a deposed leader's tail may be longer than all that followed
+    lagged = (taken > seen or not source.voters) and view.beaten(source.generation) > sure
     return None if lagged else max(0.0, seen - taken) + UNHEARD
 
 

@@ -3119,4 +3119,11 @@ FOUND = (
         "False",
         "tests/sim/test_lent_databases.py::test_no_tail_is_awaited_that_ends_before_an_entry_which_etcd_dies_of",
     ),
+    mutant(
+        "found: a replaced tail passes for a recent snapshot",
+        "eco/core/reseeding.py",
+        "sure = source.consistent_index - source.unsure",
+        "sure = source.consistent_index",
+        "tests/sim/test_lent_databases.py::test_the_long_tail_of_a_deposed_leader_does_not_pass_for_a_recent_snapshot",
+    ),
 )

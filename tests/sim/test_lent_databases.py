@@ -199,6 +199,36 @@ def test_no_tail_is_awaited_that_ends_before_an_entry_which_etcd_dies_of() -> No
     told("abc", story, loses=True)
 
 
+def test_the_long_tail_of_a_deposed_leader_does_not_pass_for_a_recent_snapshot() -> None:
+    async def story(stage: Stage) -> None:
+        deposed = leader(stage)
+        deposed.lose_power()
+        await stage.for_seconds(600)
+        longest, (last,) = leader(stage), followers(stage)
+        mine, other = longest.volume.files, deposed.volume.files
+        assert mine is not None
+        assert other is not None
+        assert other.log is not None
+        while other.log.index <= serving(stage).committed.index:
+            other.log = other.log.then(other.log.term)
+        longest.lose_power()
+        destroy(stage, last.name)
+        mine.unstartable = mine.rotten = True
+        stage.provider.desired = 2
+        longest.power_on()
+        deposed.power_on()
+        await stage.until(lambda _: any(s.unsure for s in stage.snapshots.values()), WELL, "lent", every=INSTANT)
+
+        wipe(deposed)
+
+        await stage.until(founded(2), WELL, "founded")
+        loss = stage.judge.charters[2].loss
+        assert loss is not None
+        assert loss.seconds is None, loss.says
+
+    told("abc", story, loses=True, snapshots_every=0)
+
+
 @pytest.mark.parametrize("who", [0, 1])
 def test_nothing_is_lost_when_one_of_them_reboots_meanwhile(who: int) -> None:
     async def story(stage: Stage) -> None:
