@@ -136,6 +136,18 @@ async def test_what_can_still_be_had_is_kept(
     assert restored is None or kept == KEYS or restored.dropped
 
 
+async def killed_after_snapshots(server: Server, archive: Archive) -> dict[int, Snapshot]:
+    """It puts all keys and is backed up after every 30; the snapshots, by the keys in them."""
+    client, stored, snapshots = EtcdClient(), Stored(), {}
+    async with serving([server], client):
+        for count in range(30, KEYS + 1, 30):
+            await stored.put(server, *map(key, range(count - 30, count)))
+            snapshots[count] = await backed_up(server, client, archive)
+        server.kill()
+    await stored.close()
+    return snapshots
+
+
 async def damaged_behind(database: str, server: Server, archive: Archive, sound: Snapshot) -> None:
     """The log is damaged at key 45. An etcd that finds no database makes an empty one, before it dies of the log."""
     member = server.directory / "member"
@@ -151,14 +163,9 @@ async def damaged_behind(database: str, server: Server, archive: Archive, sound:
 async def test_a_log_with_two_damages_awaits_only_a_lender_that_has_come_past_the_second(
     etcd_binaries: Binaries, addresses: Addresses, tmp_path: Path, *, further: bool
 ) -> None:
-    (server,), client, stored = founders(etcd_binaries.etcd, addresses.several(1), tmp_path), EtcdClient(), Stored()
-    archive, member, snapshots = Archive(MemoryStore(), "k"), server.directory / "member", {}
-    async with serving([server], client):
-        for count in range(30, KEYS + 1, 30):
-            await stored.put(server, *map(key, range(count - 30, count)))
-            snapshots[count] = await backed_up(server, client, archive)
-        server.kill()
-    await stored.close()
+    (server,) = founders(etcd_binaries.etcd, addresses.several(1), tmp_path)
+    archive, member = Archive(MemoryStore(), "k"), server.directory / "member"
+    snapshots = await killed_after_snapshots(server, archive)
     await damaged_behind("sound", server, archive, snapshots[30])
     spoil(member, flipped, key(105))
     data, side = claimed(server, Pledge(2, ()))
@@ -179,15 +186,10 @@ async def test_a_log_with_two_damages_awaits_only_a_lender_that_has_come_past_th
 async def test_a_log_is_not_ended_at_its_damage_while_a_database_may_lead_past_it(
     etcd_binaries: Binaries, addresses: Addresses, tmp_path: Path, database: str, behind: str
 ) -> None:
-    (server,), client, stored = founders(etcd_binaries.etcd, addresses.several(1), tmp_path), EtcdClient(), Stored()
-    store, member, snapshots = MemoryStore(), server.directory / "member", {}
+    (server,) = founders(etcd_binaries.etcd, addresses.several(1), tmp_path)
+    store, member = MemoryStore(), server.directory / "member"
     archive = Archive(store, "k")
-    async with serving([server], client):
-        for count in range(30, KEYS + 1, 30):
-            await stored.put(server, *map(key, range(count - 30, count)))
-            snapshots[count] = await backed_up(server, client, archive)
-        server.kill()
-    await stored.close()
+    snapshots = await killed_after_snapshots(server, archive)
     await damaged_behind(database, server, archive, snapshots[30])
     if behind == "is not to be had":
         store.objects = {name: content for name, content in store.objects.items() if snapshots[90].key not in name}

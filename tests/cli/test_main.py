@@ -123,9 +123,10 @@ def test_a_snapshot_command_unwinds_when_it_is_told_to_end(monkeypatch: pytest.M
 
 
 async def told_in_a_finalizer(handler: Callable[[], object]) -> None:
-    """A signal comes while garbage is collected, and the work goes on for a turn of the loop."""
+    """A signal comes while garbage is collected, in work that would not end by itself."""
     weakref.finalize(set(), handler)
-    await asyncio.sleep(0)
+    async with asyncio.timeout(10):
+        await asyncio.Event().wait()
 
 
 def test_run_imports_neither_the_parser_nor_the_tables(tmp_path: Path) -> None:
