@@ -189,18 +189,18 @@ def test_nor_is_the_last_of_nodes_that_are_stopped_one_after_the_other() -> None
 
 
 def test_who_stops_for_good_stores_its_data_although_the_provider_has_fallen_silent_since() -> None:
-    """Its agent lets the instance end after that. The leader's reaches neither provider nor store."""
+    """Its agent lets the instance end after that. The leader, whose turn has not come, may only read the store and
+    reports no trouble: it passes for one that will take the final snapshot."""
 
     async def story(stage: Stage) -> None:
         await stage.for_seconds(100)
         last, (first,) = leader(stage), followers(stage)
         agent = first.agent
         assert agent is not None
-        stage.provider.cut.add(last.name)
-        stage.store.cut.add(last.name)
-        stage.provider.desired, first.presence, last.presence = 0, Presence.LEAVING, Presence.LEAVING
+        stage.store.readers.add(last.name)
+        stage.provider.desired, first.presence = 0, Presence.LEAVING
         await stage.until(lambda _: agent.loop.intent.stopping_since is not None, WELL, "dismissed", every=INSTANT)
-        stage.provider.down = True
+        stage.provider.cut.add(first.name)
         await stage.until(lambda _: first.agent is None, WELL, "stopped")
 
         destroy(stage, "ab")
