@@ -40,10 +40,18 @@ class Lanes:
         self._free = asyncio.Semaphore(most)
 
     async def do(self, work: Callable[[], T], deadline: float) -> T:
-        """What `work` gives, or raises. Raises `TimeoutError` after `deadline` seconds; the work may yet be done."""
-        async with asyncio.timeout(deadline):
-            await self._free.acquire()
-            return await asyncio.wrap_future(self._begun(work))
+        """What `work` gives, or raises. Raises `TimeoutError` after `deadline` seconds; the work may yet be done.
+
+        The second half counts from when the first is seen to be over: a process that was paused has not waited.
+        """
+        loop = asyncio.get_running_loop()
+        async with asyncio.timeout(None) as limit:
+            halfway = loop.call_later(deadline / 2, lambda: limit.reschedule(loop.time() + deadline / 2))
+            try:
+                await self._free.acquire()
+                return await asyncio.wrap_future(self._begun(work))
+            finally:
+                halfway.cancel()
 
     def _begun(self, work: Callable[[], T]) -> Future[T]:
         """Start `work`; its lane is free again when it has ended, however late that is."""

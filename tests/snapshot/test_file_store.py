@@ -275,6 +275,20 @@ async def test_a_hanging_file_system_is_unavailable_in_time_and_holds_few_thread
     assert await store.read("fine") == b"data"
 
 
+async def test_a_caller_that_stands_still_for_longer_than_the_deadline_does_not_blame_the_store(root: Path) -> None:
+    """As after Ctrl-Z and `fg`. The pipe holds the reading thread for as long as the loop stands still."""
+    await FileStore(root).create("fine", b"data")
+    os.mkfifo(root / "pipe")
+
+    def stand_still() -> None:
+        time.sleep(3.1)
+        (root / "pipe").write_bytes(b"data")
+
+    asyncio.get_running_loop().call_soon(stand_still)
+
+    assert await FileStore(root, deadline=3.0).read("pipe") == b"data"
+
+
 NO_THREADS = """
 import asyncio, resource, sys
 from pathlib import Path
