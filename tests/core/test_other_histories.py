@@ -1,4 +1,5 @@
-"""A log that has committed more than the cluster is not started; those that only look so are."""
+"""A log that has committed more than the cluster is not started, nor one that would outvote such a log; those that
+only look so are."""
 
 from __future__ import annotations
 
@@ -12,7 +13,7 @@ from eco.core.model import Holding
 from eco.core.sight import Known, Unknown
 from eco.core.steps import Hold, Start
 from eco.core.tick import tick
-from tests.core.scenes import POLICY, mine, says, scene
+from tests.core.scenes import POLICY, mine, says, scene, url
 from tests.core.test_news import led
 from tests.core.test_traces import settled
 
@@ -45,3 +46,15 @@ def test_a_first_look_that_was_too_short_for_the_cluster_starts_nothing_beyond_i
 
     assert isinstance(tick(Memory(), o, POLICY).step, Hold)
     assert isinstance(settled(o, POLICY.start_patience).step, Start)
+
+
+def test_a_second_image_is_not_started_while_an_etcd_that_was_never_off_has_more() -> None:
+    """The store is away, and no log that lies still calls more committed than the images have."""
+    image = says("b", Holding.RUNNING, (2, 10), committed=10)
+    disk = mine((2, 10), committed=10, peer_urls={f"m{name}": (url(name),) for name in "abc"})
+    o = scene(disk, {"b": image, "c": says("c", Holding.RUNNING)})
+
+    step = settled(replace(o, registry=Unknown("no route"))).step
+
+    assert isinstance(step, Hold)
+    assert "entries up to 50 were committed, and I lack some: c has them" in step.because

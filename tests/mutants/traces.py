@@ -539,7 +539,8 @@ TRACES = (
         VIEW,
         "r.last_index if r.member_id in self.grown else r.committed",
         "r.committed",
-        f"{DRAWN}images_do_not_outvote_who_was_never_off",
+        "tests/core/test_other_histories.py"
+        "::test_a_second_image_is_not_started_while_an_etcd_that_was_never_off_has_more",
     ),
     mutant(
         "set back: an image of an earlier generation waits for who has left since",
