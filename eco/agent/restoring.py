@@ -226,6 +226,7 @@ class Restoring:
         if self.work.busy and job == self._job:
             return
         await self._clear(job.side.number, job.side.source)
+        self._work = replace(self._work, spares=tuple(snapshot.key for snapshot in job.spares or ()))
         self._job, self._task = job, asyncio.create_task(self._run(job, self._lenders))
 
     async def lend(self, number: int, whose: Id, save: Callable[..., Awaitable[Snapshot]], *, whole: bool) -> None:

@@ -611,8 +611,9 @@ class Work(Struct, frozen=True):
     `stage` and `fraction` (0 to 1) say how far it is while `busy`; `failed` why it ended without success and
     `not_before` when it may be tried again; `hopeless` names the sources (places, keys) that gave nothing so far.
     `gave` has the term and index of the last entry that came of a data set, where its log promised more.
-    `borrows` is the database that the source awaits, since `asked_at`; `lent` are the keys under which mine was stored
-    for another's log, "" where it cannot be. `untried`: a peer offers a database, and was away when my log was tried.
+    `borrows` is the database that the source awaits, since `asked_at`, as the snapshots `spares` did not do; `lent` are
+    the keys under which mine was stored for another's log, "" where it cannot be. `untried`: a peer offers a database,
+    and was away when my log was tried.
     """
 
     number: int = 0
@@ -626,6 +627,7 @@ class Work(Struct, frozen=True):
     gave: Mapping[str, tuple[int, int]] = field(default_factory=dict)
     borrows: Loan | None = None
     asked_at: float = 0.0
+    spares: tuple[str, ...] = ()
     lent: tuple[str, ...] = ()
     untried: bool = False
 

@@ -55,6 +55,7 @@ from eco.core.survivors import (
     loan,
     no_source,
     ordered,
+    preceding,
     reference,
     unusable,
 )
@@ -217,12 +218,15 @@ def claim(view: View, memory: Memory, policy: Policy) -> Step:
 
 def _borrowing(view: View, step: Restore, memory: Memory, policy: Policy) -> Step:
     """No log is given up while another survivor has a database that it may go on from. One that is hindered is
-    awaited as a silent voter is."""
-    asked = loan(view, step.source) if isinstance(step.source, DataSet) else None
-    work = view.o.work
+    awaited as a silent voter is, and a snapshot that turns up meanwhile is tried."""
+    if not isinstance(step.source, DataSet):
+        return step
+    asked, work = loan(view, step.source), view.o.work
     if asked is None or (work.number, work.source, work.borrows) != (step.number, reference(step.source), asked):
         return replace(step, loan=asked)
     name, hindered = asked.lender, hindrance(view, view.reports[asked.lender])
+    if hindered and any(s.key not in work.spares for s in preceding(view, step.source) or ()):
+        return replace(step, loan=asked)
     asked_for = view.o.now - work.asked_at - memory.unwatched  # without the store nobody can lend
     waited = min(asked_for, memory.watched(view.o.now))
     if hindered and not policy.recovery_waits and waited >= policy.recovery_patience:

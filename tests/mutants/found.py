@@ -1262,6 +1262,13 @@ FOUND = (
         "tests/sim/test_final_snapshots.py::test_that_of_a_member_which_was_long_cut_off_tells_no_seconds_of_loss",
     ),
     mutant(
+        "found: no database is tried while a hindered lender is awaited",
+        "eco/core/reseeding.py",
+        "if hindered and any(s.key not in work.spares",
+        "if False and any(s.key not in work.spares",
+        "tests/sim/test_lent_databases.py::test_a_database_that_comes_while_a_hindered_lender_is_awaited_is_tried",
+    ),
+    mutant(
         "found: a lender needs its provider",
         "eco/status/page.py",
         '"" if work.busy and work.is_lending else ',

@@ -356,6 +356,29 @@ def test_who_is_paused_is_not_asked_before_another() -> None:
     told("abcde", story)
 
 
+async def bereave_beside_a_pause(stage: Stage) -> tuple[Machine, Machine, Machine]:
+    """As `bereave`, of five. Who lags least is paused, and the last one has begun to store its database."""
+    longest, paused = await bereave(stage)
+    (last,) = {*stage.machines.values()} - {longest, paused}
+    await stage.until(frozen(paused), WELL, "frozen", every=INSTANT)
+    paused.set_paused(paused=True)
+    stage.store.upload = 60
+    await stage.until(lambda _: "storing mine" in said(last), WELL, "it is being stored")
+    return longest, paused, last
+
+
+def test_a_database_that_comes_while_a_hindered_lender_is_awaited_is_tried() -> None:
+    async def story(stage: Stage) -> None:
+        longest, paused, last = await bereave_beside_a_pause(stage)
+
+        last.set_paused(paused=True)
+        await stage.until(lambda _: f"awaiting that of {paused.name}" in said(longest), WELL, "the other is asked")
+
+        await stage.until(founded(2), WELL, "founded")
+
+    told("abcde", story)
+
+
 def test_a_lent_database_does_not_pass_for_a_recent_one() -> None:
     async def story(stage: Stage) -> None:
         longest, behind = await bereave(stage, lag=600)
