@@ -233,6 +233,7 @@ class Restoring:
         """Instead of any job, `save` the database of my member as `Archive.save` does, for the claim `number`: as it
         lies there, or with the `whole` log applied."""
         await self._clear(number, "")
+        self._work = replace(self._work, whole=whole)
         self._job, self._task = None, asyncio.create_task(self._lend(whose, save, whole=whole))
 
     async def _clear(self, number: int, source: str) -> None:

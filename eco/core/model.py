@@ -612,8 +612,8 @@ class Work(Struct, frozen=True):
     `not_before` when it may be tried again; `hopeless` names the sources (places, keys) that gave nothing so far.
     `gave` has the term and index of the last entry that came of a data set, where its log promised more.
     `borrows` is the database that the source awaits, since `asked_at`, as the snapshots `spares` did not do; `lent` are
-    the keys under which mine was stored for another's log, "" where it cannot be. `untried`: a peer offers a database,
-    and was away when my log was tried.
+    the keys under which mine was stored for another's log, "" where it cannot be; `whole` is as in the last `Loan` that
+    I have begun. `untried`: a peer offers a database, and was away when my log was tried.
     """
 
     number: int = 0
@@ -629,6 +629,7 @@ class Work(Struct, frozen=True):
     asked_at: float = 0.0
     spares: tuple[str, ...] = ()
     lent: tuple[str, ...] = ()
+    whole: bool = False
     untried: bool = False
 
     def may_better(self, side: Side, restored: Restored) -> bool:

@@ -170,18 +170,23 @@ def frozen(view: View, memory: Memory, policy: Policy) -> Step:
 
 def lend(view: View, memory: Memory) -> Step | None:
     """A log that has lost its database goes on from any other of its generation that it reaches back to (Raft 5.3).
-    No loan is spent on who would look for it in another copy of the store."""
+    No loan is spent on who would look for it in another copy of the store. Who has failed tries again while anybody is
+    asked: the borrower has turned away from it, and only a success tells that it is hindered no more."""
+    work = view.o.work
+    begun = work.number == view.next_number and work.is_lending
     mine = {Loan(view.o.me, len(view.lent), whole) for whole in (False, True)}
-    asking = {n: r.borrows for n, r in view.reports.items() if r.borrows in mine and n not in memory.cautions.parted}
+    borrowers = {n: r.borrows for n, r in view.reports.items() if r.borrows and n not in memory.cautions.parted}
+    owed = dict.fromkeys(borrowers, work.whole) if begun and work.failed else {}
+    asking = {name: asked.whole for name, asked in borrowers.items() if asked in mine} or owed
     if not asking or not view.lends:
         return None
-    work, why = view.o.work, f"the log of {listed(sorted(asking))} needs a database to go on from"
-    if work.number == view.next_number and work.is_lending:
+    why = f"the log of {listed(sorted(asking))} needs a database to go on from"
+    if begun:
         if work.busy:
             return Hold(f"{why}: storing mine, {work.fraction:.0%}")
         if work.not_before > view.o.now:
             return Hold(f"{why}, and mine could not be stored: {work.failed}; next try soon")
-    whole = all(asked and asked.whole for asked in asking.values())
+    whole = all(asking.values())
     return Lend(view.next_number, f"{why}: store mine as a snapshot{', with all of my log' if whole else ''}", whole)
 
 

@@ -1269,6 +1269,13 @@ FOUND = (
         "tests/sim/test_lent_databases.py::test_a_database_that_comes_while_a_hindered_lender_is_awaited_is_tried",
     ),
     mutant(
+        "found: a lender that has failed waits to be asked again",
+        "eco/core/reseeding.py",
+        "if asked in mine} or owed",
+        "if asked in mine}",
+        "tests/sim/test_lent_databases.py::test_who_has_failed_once_tries_again_while_a_hindered_lender_is_awaited",
+    ),
+    mutant(
         "found: a lender needs its provider",
         "eco/status/page.py",
         '"" if work.busy and work.is_lending else ',

@@ -29,6 +29,8 @@ from tests.sim.stories import (
 if TYPE_CHECKING:
     from collections.abc import Callable
 
+    from eco.core.policy import Policy
+    from eco.sim.etcd import Entry
     from eco.sim.machine import Machine
 
 
@@ -356,10 +358,13 @@ def test_who_is_paused_is_not_asked_before_another() -> None:
     told("abcde", story)
 
 
-async def bereave_beside_a_pause(stage: Stage) -> tuple[Machine, Machine, Machine]:
-    """As `bereave`, of five. Who lags least is paused, and the last one has begun to store its database."""
+async def bereave_beside_a_pause(stage: Stage, applied: Entry | None = None) -> tuple[Machine, Machine, Machine]:
+    """As `bereave`, of five. Who lags least is paused, and the last one has begun to store its database, which may
+    have `applied` less than its log holds."""
     longest, paused = await bereave(stage)
     (last,) = {*stage.machines.values()} - {longest, paused}
+    assert last.volume.files is not None
+    last.volume.files.applied = applied or last.volume.files.applied
     await stage.until(frozen(paused), WELL, "frozen", every=INSTANT)
     paused.set_paused(paused=True)
     stage.store.upload = 60
@@ -373,6 +378,37 @@ def test_a_database_that_comes_while_a_hindered_lender_is_awaited_is_tried() -> 
 
         last.set_paused(paused=True)
         await stage.until(lambda _: f"awaiting that of {paused.name}" in said(longest), WELL, "the other is asked")
+
+        await stage.until(founded(2), WELL, "founded")
+
+    told("abcde", story)
+
+
+@pytest.mark.parametrize("policy", [None, AVAILABLE])
+def test_who_has_failed_once_tries_again_while_a_hindered_lender_is_awaited(policy: Policy | None) -> None:
+    async def story(stage: Stage) -> None:
+        longest, paused, _ = await bereave_beside_a_pause(stage)
+
+        stage.store.full = True
+        await stage.until(lambda _: f"awaiting that of {paused.name}" in said(longest), WELL, "the other is asked")
+        await stage.for_seconds(stage.store.upload)
+        stage.store.full = False
+
+        await stage.until(founded(2), WELL, "founded")
+
+    told("abcde", story, policy=policy)
+
+
+def test_who_has_failed_to_lend_its_log_does_not_store_its_database_again_instead() -> None:
+    async def story(stage: Stage) -> None:
+        early = serving(stage).committed
+        longest, paused, last = await bereave_beside_a_pause(stage, early)
+        await next_loan(stage)
+        await stage.until(lambda _: "all of my log" in said(last), WELL, "its log is asked for", every=INSTANT)
+
+        stage.store.full = True
+        await stage.until(lambda _: f"awaiting that of {paused.name}" in said(longest), WELL, "the other is asked")
+        stage.store.full = False
 
         await stage.until(founded(2), WELL, "founded")
 
