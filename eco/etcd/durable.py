@@ -22,6 +22,8 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
 
 _DIRECTORY, _FILE = 0o700, 0o600
+_CRAMPED = 1 << 20
+"""Free bytes below which a filesystem counts as full."""
 
 
 class Durable:
@@ -128,6 +130,17 @@ def unless_passing(path: Path) -> Iterator[None]:
 def exists(path: Path) -> bool:
     """As `Path.exists`, which from Python 3.14 on says no of what it cannot see, too. Raises `OSError` then."""
     return _mode(path) != 0
+
+
+def ailment(data: Path) -> str:
+    """What the filesystem says is wrong with it, or ""."""
+    try:
+        state = os.statvfs(data)
+    except OSError as fault:
+        return f"the data directory cannot be looked at: {fault.strerror}"
+    if state.f_flag & os.ST_RDONLY:
+        return "the data directory is on a read-only file system"
+    return "no space is left for the data directory" if state.f_bavail * state.f_frsize < _CRAMPED else ""
 
 
 def is_dir(path: Path) -> bool:

@@ -32,7 +32,7 @@ from eco.core.setups import minor, renewals
 from eco.errors import Bug, Corrupt, Unavailable
 from eco.etcd import bolt
 from eco.etcd.copies import in_thread
-from eco.etcd.durable import explained
+from eco.etcd.durable import ailment, explained
 from eco.etcd.exits import STUMBLED, judge
 from eco.etcd.flags import SIGNATURE
 from eco.etcd.log import Log
@@ -62,8 +62,6 @@ TRIED = "tried.json"
 POLL = 0.05
 """Seconds between two looks where the system cannot tell of an exit."""
 
-_CRAMPED = 1 << 20
-"""Free bytes below which a filesystem counts as full."""
 
 _logger = logging.getLogger(__name__)
 
@@ -308,7 +306,7 @@ class EtcdProcess:
         self._before = self._running(record)
         self._record = None
         self._log.follow()
-        exit_, words = (Exit.ASKED, "") if self._asked else judge(status, self._log.last(), disk=_trouble(self._data))
+        exit_, words = (Exit.ASKED, "") if self._asked else judge(status, self._log.last(), disk=ailment(self._data))
         if exit_ is Exit.CRASHED and words.startswith(STUMBLED) and (flaw := _flaw(self._data / MEMBER / DATABASE)):
             exit_, words = Exit.DAMAGED, f"{words}: {flaw}"
         with suppress(Unavailable):
@@ -384,14 +382,3 @@ def _flaw(database: Path) -> str:
     except OSError:
         pass
     return ""
-
-
-def _trouble(data: Path) -> str:
-    """What the filesystem says is wrong with it, or ""."""
-    try:
-        state = os.statvfs(data)
-    except OSError as fault:
-        return f"the data directory cannot be looked at: {fault.strerror}"
-    if state.f_flag & os.ST_RDONLY:
-        return "the data directory is on a read-only file system"
-    return "no space is left for the data directory" if state.f_bavail * state.f_frsize < _CRAMPED else ""

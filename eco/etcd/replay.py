@@ -30,7 +30,7 @@ from msgspec.structs import replace
 
 from eco.core.model import Exit
 from eco.errors import Corrupt, Unavailable
-from eco.etcd.durable import explained
+from eco.etcd.durable import ailment, explained
 from eco.etcd.exits import UNEXPLAINED
 from eco.etcd.flags import knows
 from eco.etcd.leashed import end, leashed
@@ -141,7 +141,9 @@ async def _applied(process: Process, socket: Path, log: Path, until: int, progre
         if process.returncode is not None:
             exit_, words = end(process.returncode, log)
             # A full disk takes no last words, and may have room again when that is looked into.
-            fault = Unavailable if words.startswith(UNEXPLAINED) or exit_ in _OF_THE_MACHINE else Corrupt
+            if words.startswith(UNEXPLAINED):
+                raise Unavailable(f"etcd cannot apply the log: {ailment(log.parent) or words}")
+            fault = Unavailable if exit_ in _OF_THE_MACHINE else Corrupt
             raise fault(f"etcd cannot apply the log: {words}")
         if loop.time() > deadline:
             raise Unavailable(f"etcd has not applied its log in time: it is at index {max(reached, 0)} of {until}")

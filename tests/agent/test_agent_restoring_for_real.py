@@ -245,6 +245,41 @@ async def test_work_that_has_filled_the_disk_leaves_room_for_the_stamp_that_give
             assert data.look(running=False).stamp.side is None
 
 
+@needs_mount
+async def test_a_lender_whose_disk_fills_up_under_its_log_says_so_and_lends_nothing_less(
+    etcd_binaries: Binaries, addresses: Addresses, tmp_path: Path
+) -> None:
+    """There is room for the two segments that etcd allocates, and for half of what it applies; none for last words."""
+    (server,), client, stored = founders(etcd_binaries.etcd, addresses.several(1), tmp_path), EtcdClient(), Stored()
+    database, archive = server.directory / "member" / "snap" / "db", Archive(MemoryStore(), "k")
+    async with serving([server], client):
+        await stored.put(server, "early")
+        await wait_until(partial(holds, database, "early"), 10, "it is in the database")
+    early = database.read_bytes()
+    async with serving([server], client := EtcdClient()):
+        for _ in range(200):
+            await stored.call(server, "KV.Put", "PutRequest", key=b"large", value=b"x" * 100_000)
+        status = await client.status(server.urls)
+    await stored.close()
+    database.write_bytes(early)
+
+    with small_disk(tmp_path / "disk", "300m"), closing(data := EtcdDirectory(tmp_path / "disk", "a")):
+        await asyncio.to_thread(shutil.copytree, server.directory / "member", data.path / "member")
+        data.stamp("test", data.look(running=False).stamp)
+        worker = Restoring(data, archive, EtcdTools(etcd_binaries, 1000), now, lambda: None)
+        lend = partial(worker.lend, 2, status.member_id, partial(archive.save, **ABOUT), whole=True)
+        (ballast := data.path / "ballast").write_bytes(bytes(data.free() - 138_000_000))
+
+        await lend()
+        await wait_until(lambda: not worker.work.busy, 60, "it has failed")
+        assert ("no space" in worker.work.failed, worker.work.lent) == (True, ()), worker.work
+
+        ballast.unlink()
+        await lend()
+        await wait_until(lambda: not worker.work.busy, 60, "it is lent")
+    assert [snapshot.revision for snapshot in (await archive.look()).snapshots] == [status.revision]
+
+
 async def made_ready(
     server: Server, etcd_binaries: Binaries, archive: Archive, snapshot: Snapshot, tries: int = 1
 ) -> Restored:
