@@ -84,14 +84,15 @@ def by_revision(view: ArchiveView, revision: int) -> Snapshot:
 
 
 def by_time(view: ArchiveView, at: datetime) -> Snapshot:
-    """The last one taken at this time or before, in whole seconds as the list shows them. Raises `Refused`."""
-    dated = [(when, rank, each) for rank, each in enumerate(view.snapshots) if (when := taken(each)) is not None]
-    found = [entry for entry in dated if entry[0].replace(microsecond=0) <= at]
+    """The best of those taken at this time or before, in whole seconds as the list shows them: the last may be of a
+    member that lagged. Raises `Refused`."""
+    dated = [(when, each) for each in view.snapshots if (when := taken(each)) is not None]
+    found = [each for when, each in dated if when.replace(microsecond=0) <= at]
     if not found:
         undated = len(view.snapshots) - len(dated)
         unknown = f"; of {undated} nobody wrote down when they were taken" if undated else ""
         raise Refused(f"no snapshot was taken at {at.isoformat()} or before{unknown}; {SEE}")
-    return max(found, key=lambda entry: entry[:2])[2]
+    return found[-1]
 
 
 def _aware(when: datetime) -> datetime:

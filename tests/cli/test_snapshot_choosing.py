@@ -87,8 +87,15 @@ def test_no_snapshot_is_as_early_as_that_revision() -> None:
         ("2026-03-02", REBORN),
     ],
 )
-def test_by_time_it_is_the_last_one_taken_by_then_in_utc_unless_it_says(at: str, expected: Snapshot) -> None:
+def test_by_time_it_is_the_best_one_taken_by_then_in_utc_unless_it_says(at: str, expected: Snapshot) -> None:
     assert choosing.by_time(VIEW, choosing.instant(at)) is expected
+
+
+def test_a_later_one_of_a_member_that_lagged_is_not_chosen_by_time() -> None:
+    """Such as the final one of a node behind a partition, or a database that was lent."""
+    lagging = snapshot(1, 200, "2026-03-01T15:00:00+00:00", by="n3")
+
+    assert choosing.by_time(ArchiveView((EARLY, lagging, LATE)), choosing.instant("2026-03-01T15:30")) is LATE
 
 
 def test_the_time_that_the_list_shows_of_a_snapshot_chooses_that_one() -> None:

@@ -118,7 +118,7 @@ def restore(  # noqa: PLR0913 -- each is an option
         int | None, typer.Option("--revision", min=0, metavar="N", help="The best that holds nothing after N.")
     ] = None,
     at: Annotated[
-        str, typer.Option("--at", metavar="TIME", help="The last taken by that second: ISO 8601, UTC unless it says.")
+        str, typer.Option("--at", metavar="TIME", help="The best taken by that second: ISO 8601, UTC unless it says.")
     ] = "",
     newest: Annotated[bool, typer.Option("--newest", help="The best there is.")] = False,
     to: Annotated[Path | None, typer.Option("--to", metavar="DIR", help="The data directory to make.")] = None,
