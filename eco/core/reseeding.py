@@ -171,14 +171,15 @@ def frozen(view: View, memory: Memory, policy: Policy) -> Step:
 def lend(view: View, memory: Memory) -> Step | None:
     """A log that has lost its database goes on from any other of its generation that it reaches back to (Raft 5.3).
     No loan is spent on who would look for it in another copy of the store. Who has failed tries again while anybody is
-    asked: the borrower has turned away from it, and only a success tells that it is hindered no more."""
+    asked: the borrower has turned away from it, and only a success tells that it is hindered no more. Who holds
+    the best data lends none: whoever still asks has lost its turn, and waits for this one."""
     work = view.o.work
     begun = work.number == view.next_number and work.is_lending
     mine = {Loan(view.o.me, len(view.lent), whole) for whole in (False, True)}
     borrowers = {n: r.borrows for n, r in view.reports.items() if r.borrows and n not in memory.cautions.parted}
     owed = dict.fromkeys(borrowers, work.whole) if begun and work.failed else {}
     asking = {name: asked.whole for name, asked in borrowers.items() if asked in mine} or owed
-    if not asking or not view.lends:
+    if not asking or not view.lends or (isinstance(source := best(view), DataSet) and source.holder == view.o.me):
         return None
     why = f"the log of {listed(sorted(asking))} needs a database to go on from"
     if begun:

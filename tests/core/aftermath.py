@@ -13,6 +13,7 @@ from eco.core.model import (
     ArchiveView,
     Charter,
     Data,
+    DataSet,
     Disk,
     Loan,
     Observation,
@@ -47,8 +48,10 @@ def survivor() -> Observation:
 
 
 def asked_to_lend(o: Observation) -> Observation:
-    """Every peer that reports awaits my database."""
-    asking = {n: Known(replace(s.value, borrows=Loan(o.me))) for n, s in o.peers.items() if isinstance(s, Known)}
+    """Every peer that reports has set a longer log aside, which awaits my database."""
+    reports = {name: sight.value for name, sight in o.peers.items() if isinstance(sight, Known)}
+    longer = {name: (DataSet(name, "old", 1, f"i{name}", 9, INDEX + 1),) for name in reports}
+    asking = {name: Known(replace(r, borrows=Loan(o.me), aside=longer[name])) for name, r in reports.items()}
     return replace(o, peers={**o.peers, **asking})
 
 

@@ -1276,6 +1276,13 @@ FOUND = (
         "tests/sim/test_lent_databases.py::test_who_has_failed_once_tries_again_while_a_hindered_lender_is_awaited",
     ),
     mutant(
+        "found: who has the best data lends it to who has lost its turn",
+        "eco/core/reseeding.py",
+        " or (isinstance(source := best(view), DataSet) and source.holder == view.o.me)",
+        "",
+        "tests/core/test_lending.py::test_who_cannot_store_its_database_stops_trying_when_its_own_log_is_the_best",
+    ),
+    mutant(
         "found: a lender needs its provider",
         "eco/status/page.py",
         '"" if work.busy and work.is_lending else ',
