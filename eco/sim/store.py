@@ -53,6 +53,8 @@ class Objects:
     listing: float = 0.0
     """Seconds that a listing of snapshots takes, after it was made."""
     corrupt: set[str] = field(default_factory=set)
+    withheld: set[str] = field(default_factory=set)
+    """What is listed, and cannot be downloaded: it was moved to an archive, or its key is disabled."""
     spoilt: set[str] = field(default_factory=set)
     """What is, or was once downloaded as, something else than was stored."""
     misread: dict[str, float] = field(default_factory=dict)
@@ -157,6 +159,8 @@ class StageStore:
         data = await self.read(key)
         if data is None:
             raise Unavailable(f"there is no {key}")
+        if key in self._objects.withheld:
+            raise Refused("the store denies reading")
         if key in self._objects.corrupt:
             self._objects.spoilt.add(key)
         yield data

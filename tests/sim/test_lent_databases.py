@@ -10,6 +10,7 @@ from msgspec.structs import replace
 from eco.core.model import MEMBER, Pledge, Presence
 from eco.core.survivors import SPARES
 from eco.core.view import LOANS
+from eco.sim.agent import CLUSTER
 from eco.sim.stage import Stage, healthy
 from tests.sim.stories import (
     AVAILABLE,
@@ -146,6 +147,24 @@ def test_no_tail_is_awaited_for_a_lent_database_that_the_store_did_not_give_at_o
 
         await stage.until(founded(2), WELL, "founded")
         assert stage.judge.charters[2].by == longest.name
+
+    told("abc", story)
+
+
+def test_a_snapshot_that_is_never_to_be_had_is_named_with_a_way_out() -> None:
+    async def story(stage: Stage) -> None:
+        longest, _ = await bereave_beside_a_tail(stage)
+        (key,) = stage.snapshots
+        stage.store.withheld.add(f"{CLUSTER}/{key}")
+
+        await stage.for_seconds(LONG)
+        await stage.until(lambda _: "next try" in said(longest), WELL, "it has failed")
+        assert key in said(longest)
+        assert "delete its manifest" in said(longest)
+        (manifest,) = (k for k in stage.store.objects if key.split(".")[0] in k and k.endswith(".json"))
+        del stage.store.objects[manifest]
+
+        await stage.until(founded(2), WELL, "founded")
 
     told("abc", story)
 
