@@ -3117,7 +3117,7 @@ FOUND = (
         "eco/core/survivors.py",
         "if all(s.unsure for s in stored):",
         "if not stored:",
-        "tests/sim/test_lent_databases.py::test_a_tail_that_was_replaced_does_not_stand_in_for_a_lent_database_that_has_rotted",
+        "tests/core/test_lending.py::test_a_lent_tail_does_not_stand_in_for_the_lent_database_that_has_rotted",
     ),
     mutant(
         "found: a tail is asked for before the database was tried",
