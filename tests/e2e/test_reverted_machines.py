@@ -172,6 +172,7 @@ def test_who_alone_has_the_last_writes_and_comes_late_ends_no_leader(
     fleet = new_fleet(extra=QUICK)
     fleet.start()
     fleet.healthy(BEGINS)
+    eventually(lambda: snapshots(fleet), BEGINS, "the first snapshot, which would tell of them later, is taken")
     whole, (harmed, behind) = fleet.leader(), fleet.followers()
     behind.etcd.put("k/old", "1")
     power_off([behind])
