@@ -114,10 +114,14 @@ def _denied_life(view: View) -> str:
 
 
 def _rivals(view: View) -> str:
-    """Peers that serve another generation of this cluster beside mine."""
-    generations = {name: r.generation for name, r in view.reports.items() if r.serving and r.cluster == view.o.cluster}
-    others = sorted(name for name, number in generations.items() if number and number < view.generation)
-    if not view.serving or not others:
+    """Peers that serve another generation of this cluster beside mine. Not who follows my leader: where a cluster that
+    was set back is registered anew, its members take the new number one after the other."""
+    if not view.serving or view.mine is None:
+        return ""
+    ours = (view.mine.mine.cluster_id, view.mine.mine.leader)
+    serving = (r for r in view.reports.values() if r.serving and r.cluster == view.o.cluster)
+    others = sorted(r.name for r in serving if 0 < r.generation < view.generation and (r.cluster_id, r.leader) != ours)
+    if not others:
         return ""
     return (
         f"{', '.join(others)} serve an earlier generation beside generation {view.generation}: two clusters take writes"

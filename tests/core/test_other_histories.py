@@ -13,7 +13,7 @@ from eco.core.model import Holding
 from eco.core.sight import Known, Unknown
 from eco.core.steps import Hold, Start
 from eco.core.tick import tick
-from tests.core.scenes import POLICY, mine, says, scene, url
+from tests.core.scenes import POLICY, founding, mine, says, scene, url
 from tests.core.test_news import led
 from tests.core.test_traces import settled
 
@@ -58,3 +58,16 @@ def test_a_second_image_is_not_started_while_an_etcd_that_was_never_off_has_more
 
     assert isinstance(step, Hold)
     assert "entries up to 50 were committed, and I lack some: c has them" in step.because
+
+
+@pytest.mark.parametrize(
+    ("cluster_id", "leader", "told"), [("c1", "ma", False), ("c1", "mb", True), ("c0", "ma", True)]
+)
+def test_who_serves_under_an_earlier_number_is_a_rival_unless_it_follows_my_leader(
+    cluster_id: str, leader: str, *, told: bool
+) -> None:
+    anew = replace(founding(2), cluster_id="c1")
+    behind = says("b", Holding.RUNNING, serving=True, cluster_id=cluster_id, leader=leader)
+    o = scene(mine(), {"b": behind}, charters=(founding(), anew), process=led().process, mine=led().mine)
+
+    assert any("two clusters take writes" in alarm for alarm in settled(o).alarms) is told
