@@ -102,6 +102,8 @@ class Looker:
     _outgrown: int = 0
     """The process id of an etcd that has answered, or serves and turns me away. So it has had a leader, and its log
     goes further than was read."""
+    _voters: dict[Id, tuple[str, ...]] = field(default_factory=dict)
+    """Their peer URLs, as that etcd has last listed them: where it is slow for a look, those of its start are stale."""
     _listing: _Listing | None = field(default=None, repr=False)
 
     def heard(self, group: Group) -> None:
@@ -226,7 +228,9 @@ class Looker:
         except (Unavailable, Refused, Corrupt) as trouble:
             return Unknown(str(trouble))
         if isinstance(process, Running) and process.pid == self._outgrown:
-            return Known(replace(disk, last_term=0, last_index=0, committed=0))
+            return Known(
+                replace(disk, last_term=0, last_index=0, committed=0, peer_urls=self._voters or disk.peer_urls)
+            )
         return Known(disk)
 
     async def _namesake(self, home: Instance | None) -> Report | None:
@@ -280,6 +284,9 @@ class Looker:
         process = self.world.child.look()
         if (isinstance(sight, Known) or sight.because.startswith(SHUT_OUT)) and isinstance(process, Running):
             self.world.child.served()
+            members = sight.value.members if isinstance(sight, Known) else ()
+            if members or process.pid != self._outgrown:
+                self._voters = {m.id: m.peer_urls for m in members if not m.is_learner}
             self._outgrown = process.pid
         return sight
 

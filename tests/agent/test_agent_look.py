@@ -112,6 +112,24 @@ async def test_the_log_of_an_etcd_that_has_served_goes_further_than_was_read(sit
     assert (seen.value.last_index, seen.value.committed) == (0, 0)
 
 
+async def test_an_etcd_that_is_slow_for_a_look_has_the_voters_that_it_listed_last(site: Site) -> None:
+    """By those of its start, a member that has moved since would seem to be out of reach, and a recovery be due."""
+    etcd = await site.alive("a")
+    a = site.nodes["a"]
+    a.child.end(Exit.CRASHED)
+    await a.look()
+    await a.child.start(a.child.argv, {})
+    (member,) = etcd.members.values()
+    etcd.members[member.id] = replace(member, peer_urls=("http://moved:2380",))
+    await a.look()
+    site.mute.add("a")
+
+    slow = View(await a.look(0.1))
+
+    assert slow.mine is None
+    assert (slow.known_at, slow.my_voters) == (("http://moved:2380",), (member.id,))
+
+
 async def test_an_etcd_that_serves_and_turns_the_agent_away_has_served(site: Site) -> None:
     """Else a peer that starts takes its log for one that was set back, and its next end counts as a failed start."""
     await site.alive("a")

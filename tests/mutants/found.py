@@ -3147,4 +3147,11 @@ FOUND = (
         "sure = source.consistent_index",
         "tests/sim/test_lent_databases.py::test_the_long_tail_of_a_deposed_leader_does_not_pass_for_a_recent_snapshot",
     ),
+    mutant(
+        "found: a slow etcd has the voters of its start",
+        "eco/agent/look.py",
+        "self._voters or disk.peer_urls",
+        "disk.peer_urls",
+        "tests/agent/test_agent_look.py::test_an_etcd_that_is_slow_for_a_look_has_the_voters_that_it_listed_last",
+    ),
 )
