@@ -207,9 +207,11 @@ def _off_the_record(view: View, memory: Memory) -> str:
 
 def lack(view: View, memory: Memory) -> Lack:
     """What to remember as `Memory.lack`. How far my log goes is known while its etcd does not run; what was committed
-    is asked then, too, as it goes on."""
+    is asked then, too, as it goes on. A quorum ends a mere lag: kept, it would be that of most once I am alone."""
     disk, known = view.disk, memory.lack
-    if view.quorum_seen or disk is None:
+    if view.quorum_seen:
+        return known if known.most else Lack()
+    if disk is None:
         return known
     if isinstance(view.o.process, Stopped):
         committed = view.beaten(view.generation)

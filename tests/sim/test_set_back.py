@@ -8,9 +8,9 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from eco.core.model import MEMBER
+from eco.core.model import MEMBER, Presence
 from eco.sim.stage import Stage, healthy
-from tests.sim.stories import AVAILABLE, WELL, followers, founded, generations, leader, leave_only, told, wipe
+from tests.sim.stories import AVAILABLE, WELL, destroy, followers, founded, generations, leader, leave_only, told, wipe
 
 if TYPE_CHECKING:
     from eco.sim.disk import Volume
@@ -171,5 +171,30 @@ def test_what_was_given_up_and_has_lost_its_stamp_outranks_nothing_once_it_is_se
         await stage.until(healthy("c"), WELL, "recovered")
 
         assert stage.judge.charters[3].source == MEMBER
+
+    told("abc", story)
+
+
+def test_who_once_lagged_at_its_start_and_is_the_only_voter_by_now_was_not_set_back() -> None:
+    """For a moment its etcd answers too late."""
+
+    async def story(stage: Stage) -> None:
+        await stage.for_seconds(30)
+        stage.machines["c"].lose_power()
+        await stage.for_seconds(100)
+        await power_cycled(stage)
+        stage.provider.desired = 1
+        for name in "ab":
+            stage.machines[name].presence = Presence.LEAVING
+        await stage.until(healthy("c"), WELL, "shrunk")
+        destroy(stage, "ab")
+        await stage.for_seconds(OFTEN)
+
+        stage.network.delay = (1.5, 1.5)
+        await stage.for_seconds(40)
+        stage.network.hasten()
+        await stage.for_seconds(OFTEN)
+
+        assert generations(stage) == [1], stage.judge.charters[2].loss
 
     told("abc", story)
