@@ -61,11 +61,15 @@ def _outlived(view: View) -> bool:
 
 
 def _no_member(view: View) -> bool:
-    """No data tells which member I was, as there is none or the disk cannot be read, and the cluster that serves has
-    none of my instance."""
-    if view.theirs is None or not view.quorum_seen or (view.disk is not None and view.disk.data is not Data.ABSENT):
+    """No data tells which member I was, and the cluster that serves has none of my instance. There is no data, the disk
+    cannot be read, or it is that of another node, whose member the cluster has no more either."""
+    theirs, disk = view.theirs, view.disk
+    if theirs is None or not view.quorum_seen or view.o.me in map(view.name_of, theirs.members):
         return False
-    return view.o.me not in map(view.name_of, view.theirs.members)
+    if disk is None or disk.data is Data.ABSENT:
+        return True
+    ours = view.guest != "" and disk.cluster_id == theirs.mine.cluster_id
+    return ours and disk.member_id not in {member.id for member in theirs.members}
 
 
 def _never_held(view: View) -> bool:

@@ -114,6 +114,20 @@ def test_an_empty_instance_that_is_a_voter_on_record_has_not_left() -> None:
     assert news(View(o), Memory()).standing is Standing.UNDER_WAY
 
 
+@pytest.mark.parametrize(
+    ("member", "cluster", "standing"),
+    [("former", "c1", Standing.LEFT), ("mb", "c1", Standing.UNDER_WAY), ("former", "c9", Standing.UNDER_WAY)],
+)
+def test_an_instance_with_the_disk_of_another_has_left_once_the_cluster_serves_without_both(
+    member: str, cluster: str, standing: Standing
+) -> None:
+    stamp = replace(mine().stamp, name="b", member_id=member, cluster_id=cluster)
+    serves = Known(Cluster(status("b"), (Member("mb", "b", (url("b"),)),), readable=True))
+    o = scene(mine(stamp=stamp, member_id=member, cluster_id=cluster), {"b": None}, theirs=serves)
+
+    assert news(View(listed(o, a=Presence.LEAVING)), Memory()).standing is standing
+
+
 def test_an_instance_with_data_of_an_earlier_generation_has_left_while_the_newest_serves() -> None:
     o = listed(scene(mine(), {"b": None, "c": None}, charters=(founding(), founding(2))), a=Presence.LEAVING)
     serves = Cluster(replace(status("b"), cluster_id="c2"), (Member("mb", "b", (url("b"),)),), readable=True)
