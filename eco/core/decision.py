@@ -42,11 +42,12 @@ class Situation(Enum):
 
 class Lack(Struct, frozen=True):
     """A raft index that was committed in this generation, and that a log does not reach; 0: it lacks nothing. `most`:
-    neither do those of most voters, whose disks were set back."""
+    neither do those of most voters, whose disks were set back. `holders`: the members whose logs were seen to."""
 
     generation: int = 0
     index: int = 0
     most: bool = False
+    holders: frozenset[Id] = frozenset()
 
 
 CHARTER = "the charter of generation"

@@ -207,21 +207,24 @@ def _off_the_record(view: View, memory: Memory) -> str:
 
 def lack(view: View, memory: Memory) -> Lack:
     """What to remember as `Memory.lack`. How far my log goes is known while its etcd does not run; what was committed
-    is asked then, too, as it goes on. A quorum ends a mere lag: kept, it would be that of most once I am alone."""
+    is asked then, too, as it goes on. It is made good once a quorum serves, where few lacked it or a holder leads."""
     disk, known = view.disk, memory.lack
-    if view.quorum_seen:
-        return known if known.most else Lack()
+    if view.quorum_seen and view.cluster is not None:
+        return known if known.most and view.cluster.mine.leader not in known.holders else Lack()
     if disk is None:
         return known
     if isinstance(view.o.process, Stopped):
         committed = view.beaten(view.generation)
-        known = Lack(view.generation, committed if disk.last_index < committed else 0)
+        index = committed if disk.last_index < committed else 0
+        same = (known.generation, known.index) == (view.generation, index)
+        known = Lack(view.generation, index, holders=known.holders if same else frozenset())
     peers = _peers(view)
     read = [r for r in peers if r.holding is Holding.HOLDING or r.committed]  # by its agent, before its etcd ran
     short = {view.my_id, *(r.member_id for r in read if r.last_index < known.index and not view.is_copy(r))}
     voters = view.known_sets[-1]
     most = known.most or (bool(voters) and sum(v.member_id in short for v in voters) >= majority(len(voters)))
-    return Lack(known.generation, known.index, most=most and all(r.last_index < known.index for r in peers))
+    holders = known.holders | {r.member_id for r in read if r.last_index >= known.index > 0 and not view.is_copy(r)}
+    return Lack(known.generation, known.index, most and all(r.last_index < known.index for r in peers), holders)
 
 
 def _peers(view: View) -> list[Report]:

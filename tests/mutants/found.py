@@ -3154,4 +3154,18 @@ FOUND = (
         "disk.peer_urls",
         "tests/agent/test_agent_look.py::test_an_etcd_that_is_slow_for_a_look_has_the_voters_that_it_listed_last",
     ),
+    mutant(
+        "found: a lag at a start is remembered for ever",
+        "eco/core/forgetting.py",
+        "known if known.most and view.cluster.mine.leader not in known.holders else Lack()",
+        "known",
+        "tests/sim/test_set_back.py::test_who_once_lagged_at_its_start_and_is_the_only_voter_by_now_was_not_set_back",
+    ),
+    mutant(
+        "found: what a holder has led with is remembered as lost",
+        "eco/core/forgetting.py",
+        " and view.cluster.mine.leader not in known.holders",
+        "",
+        "tests/sim/test_set_back.py::test_nothing_is_lost_where_the_only_whole_log_has_led_although_its_agent_was_away_just_then",
+    ),
 )
