@@ -55,11 +55,12 @@ def _has_data(view: View, told: Cautions) -> bool:
 
 
 def _last_learners(view: View, told: Cautions) -> tuple[Voter, ...]:
-    """Only its own agent tells a learner's volume, and may be silent at the last look."""
-    if not view.quorum_seen:
-        return told.last_learners
+    """Only its own agent tells a learner's volume, and may be silent at the last look. An etcd without a quorum adds
+    who has come since that look, and takes nobody back."""
     placed = {learner.member_id: learner for learner in told.last_learners if learner.volume}
-    return tuple(placed.get(learner.member_id, learner) for learner in view.records(view.learners))
+    listed = {each.member_id: placed.get(each.member_id, each) for each in view.records(view.learners)}
+    kept = () if view.quorum_seen else (each for each in told.last_learners if each.member_id not in listed)
+    return (*kept, *listed.values())
 
 
 def _offered(view: View, told: Cautions) -> tuple[DataSet, ...]:

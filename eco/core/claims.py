@@ -26,7 +26,9 @@ from eco.core.survivors import (
     generation_told,
     is_forced,
     is_witness,
+    last_learners,
     late_learners,
+    off_their_volumes,
     ordered,
     passing,
     removals,
@@ -228,8 +230,9 @@ def _unheard(view: View, memory: Memory, policy: Policy) -> str:
     """A listed instance that does not report may hold a learner's log: it is given some time. One that was seen to be
     a learner is awaited as a voter is, unless the frozen logs prove that it has nothing more."""
     silent, waited = strangers(view), leaderless(view, memory)
-    unheard = {*silent, *_leavers(view)} - view.inspected
-    learners = sorted({v.name for v in memory.cautions.last_learners} & unheard)
+    known = last_learners(view, memory.cautions.last_learners)
+    unheard = {*silent, *_leavers(view)} - (view.inspected - off_their_volumes(view, known))
+    learners = sorted({v.name for v in known} & unheard)
     if learners and _may_gain(view, memory, policy):
         order = f"--lost {learners[0]}" if learners[0] in silent else "--yes"
         way_out = f"or say that it is lost: eco recover {order}"

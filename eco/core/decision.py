@@ -62,7 +62,7 @@ class Cautions(Struct, frozen=True):
     has_data: bool = False
     """Data of mine may lie somewhere: by the records as they were last read, or by what my directory has held since."""
     last_learners: tuple[Voter, ...] = ()
-    """The learners when a quorum was last seen to serve, as a roster would have them: none does."""
+    """The learners when a quorum was last seen to serve, and since, as a roster would have them: none does."""
     offered: tuple[DataSet, ...] = ()
     """What peers have last said that they hold, since a quorum was seen to serve."""
     elsewhere: tuple[str, ...] = ()

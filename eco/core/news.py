@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING
 
 from eco.core.decision import CHARTER
 from eco.core.model import Data, Holding, News, Presence, Standing, Stopped
+from eco.core.survivors import last_learners, off_their_volumes
 
 if TYPE_CHECKING:
     from eco.core.decision import Memory
@@ -52,7 +53,12 @@ def _standing(view: View, memory: Memory) -> Standing:
 
 
 def _is_spare(view: View, memory: Memory) -> bool:
-    return view.removed or _outlived(view) or _no_member(view) or (_never_held(view) and not _forgotten(view, memory))
+    return (
+        view.removed
+        or _outlived(view)
+        or _no_member(view)
+        or (_never_held(view, memory) and not _forgotten(view, memory))
+    )
 
 
 def _outlived(view: View) -> bool:
@@ -72,12 +78,15 @@ def _no_member(view: View) -> bool:
     return ours and disk.member_id not in {member.id for member in theirs.members}
 
 
-def _never_held(view: View) -> bool:
+def _never_held(view: View, memory: Memory) -> bool:
     """Nothing lies on this node's disk, and nothing is awaited there: it has not begun, or has not got further than to
-    be let in. A voter on record is about to begin, or is the witness of its own loss."""
+    be let in. A voter on record is about to begin, or is the witness of its own loss; the volume of a former one, or
+    of a learner, may be late."""
     disk = view.disk
     votes = any(voter.name == view.o.me for voters in view.voter_sets for voter in voters)
     if disk is None or disk.data is not Data.ABSENT or disk.aside or votes:
+        return False
+    if view.o.me in off_their_volumes(view, (*view.former, *last_learners(view, memory.cautions.last_learners))):
         return False
     return view.holding is Holding.EMPTY or (disk.stamp.join is not None and not disk.stamp.started)
 

@@ -177,12 +177,20 @@ def unmounted(view: View) -> set[str]:
     return set() if view.unrecorded <= {*view.recorded, *here, *removals(view, view.newest)} else _dataless(view)
 
 
+def last_learners(view: View, remembered: Collection[Voter] = ()) -> tuple[Voter, ...]:
+    """Who was a learner, as I or a peer remember: one may have missed it, or what it knew lies on a late volume."""
+    return (*remembered, *(v for r in view.reports.values() if not view.is_alien(r) for v in r.last_learners))
+
+
+def off_their_volumes(view: View, members: Collection[Voter]) -> set[str]:
+    """The nodes of those that do not tell of the volume on which their data lies, and which may yet be mounted."""
+    lasting = (v for v in members if v.volume and view.medium_of(v.name, v.medium) is not Medium.EPHEMERAL)
+    return {v.name for v in lasting if not (view.is_on_its_volume(v) or view.deleted(v))}
+
+
 def late_learners(view: View, remembered: Collection[Voter] = ()) -> set[str]:
-    """The listed instances that tell of no data, and not of the volume on which they were learners. Peers say which
-    that was: what such a node knew lies on it."""
-    told = (*remembered, *(v for r in view.reports.values() if not view.is_alien(r) for v in r.last_learners))
-    lasting = (v for v in told if v.volume and view.medium_of(v.name, v.medium) is not Medium.EPHEMERAL)
-    return {v.name for v in lasting if not (view.is_on_its_volume(v) or view.deleted(v))} & _dataless(view)
+    """The listed instances that tell of no data, and not of the volume on which they were learners."""
+    return off_their_volumes(view, last_learners(view, remembered)) & _dataless(view)
 
 
 def _dataless(view: View) -> set[str]:

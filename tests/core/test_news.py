@@ -28,7 +28,7 @@ from eco.core.model import (
 from eco.core.news import BEYOND_REPAIR, aloof, news
 from eco.core.sight import Known, Unknown
 from eco.core.view import View
-from tests.core.scenes import POLICY, RUNNING, SILENT, bare, founding, mine, says, scene, url, voter
+from tests.core.scenes import POLICY, RUNNING, SILENT, bare, founding, mine, roster, says, scene, url, voter
 
 if TYPE_CHECKING:
     from eco.core.model import Observation
@@ -107,6 +107,16 @@ def test_an_instance_that_is_taken_away_before_it_held_anything_has_left(disk: D
     o = scene(disk, {"b": None, "c": None}, charters=(replace(founding(), founders=founding().founders[1:]),))
     assert news(View(listed(o, a=Presence.LEAVING)), Memory()).standing is standing
     assert news(View(o), Memory()).standing is Standing.UNDER_WAY
+
+
+@pytest.mark.parametrize(("volume", "standing"), [("va", Standing.LEFT), ("root", Standing.UNDER_WAY)])
+def test_a_removed_voter_whose_volume_is_late_has_not_left_while_no_quorum_serves(
+    volume: str, standing: Standing
+) -> None:
+    """A recovery awaits that disk (decision 54)."""
+    o = scene(replace(bare(), volume=volume), {"b": None, "c": None}, rosters=(roster(1, "bc"),))
+
+    assert news(View(listed(o, a=Presence.LEAVING)), Memory()).standing is standing
 
 
 def test_an_empty_instance_that_is_a_voter_on_record_has_not_left() -> None:

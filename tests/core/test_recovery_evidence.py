@@ -433,3 +433,12 @@ def test_an_older_generation_is_not_given_back_while_a_newer_one_is_known() -> N
 
     assert not isinstance(settled(told).step, Adopt)
     assert vet(adopt, View(told), Memory(), POLICY).startswith("I3")
+
+
+def test_a_learner_that_cannot_read_its_disk_is_awaited_on_its_own_word() -> None:
+    """The survivor lags, and has never heard of it."""
+    blind = Report("d", "", "", "BLIND", "", Holding.LATE, last_learners=(voter("d"),))
+
+    decision = settled(scene(mine(pledge=2, lost="bc"), {"b": None, "c": None, "d": blind}, gone=("b", "c")))
+
+    assert "awaiting d, whose log may be the longest, as it was a learner" in decision.because

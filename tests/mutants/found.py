@@ -124,8 +124,8 @@ FOUND = (
     mutant(
         "found: a silent learner is not awaited",
         "eco/core/claims.py",
-        "last_learners} & unheard)",
-        "last_learners} & set())",
+        "known} & unheard)",
+        "known} & set())",
         f"{UNRECORDED}a_learner_that_reboots_is_awaited_where_the_logs_prove_nothing",
     ),
     mutant(
@@ -1628,8 +1628,8 @@ FOUND = (
     mutant(
         "found: a store that looks empty lets a late voter's instance end",
         "eco/core/news.py",
-        "(_never_held(view) and not _forgotten(view, memory))",
-        "_never_held(view)",
+        "(_never_held(view, memory) and not _forgotten(view, memory))",
+        "_never_held(view, memory)",
         "tests/sim/test_surplus_nodes.py::test_a_voter_that_lacks_its_volume_holds_its_instance_while_the_store_looks_empty",
     ),
     mutant(
@@ -3167,5 +3167,33 @@ FOUND = (
         " and view.cluster.mine.leader not in known.holders",
         "",
         "tests/sim/test_set_back.py::test_nothing_is_lost_where_the_only_whole_log_has_led_although_its_agent_was_away_just_then",
+    ),
+    mutant(
+        "found: a learner is noted only beside a quorum",
+        "eco/core/cautions.py",
+        "(*kept, *listed.values())",
+        "tuple(listed.values()) if view.quorum_seen else told.last_learners",
+        f"{UNRECORDED}a_learner_is_awaited_that_came_after_the_survivors_last_look_at_a_quorum",
+    ),
+    mutant(
+        "found: a learner is awaited only by who has noted it",
+        "eco/core/claims.py",
+        "known = last_learners(view, memory.cautions.last_learners)",
+        "known = memory.cautions.last_learners",
+        "tests/core/test_recovery_evidence.py::test_a_learner_that_cannot_read_its_disk_is_awaited_on_its_own_word",
+    ),
+    mutant(
+        "found: a learner that leaves is not awaited without its volume",
+        "eco/core/claims.py",
+        "(view.inspected - off_their_volumes(view, known))",
+        "view.inspected",
+        f"{UNRECORDED}a_learner_that_is_taken_away_while_its_volume_is_late_is_awaited_and_holds_its_instance",
+    ),
+    mutant(
+        "found: a removed voter without its volume lets its instance end",
+        "eco/core/news.py",
+        "*view.former, *last",
+        "*(), *last",
+        "tests/core/test_news.py::test_a_removed_voter_whose_volume_is_late_has_not_left_while_no_quorum_serves",
     ),
 )

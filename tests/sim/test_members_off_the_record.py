@@ -97,19 +97,25 @@ def test_a_learner_that_reboots_is_awaited_where_the_logs_prove_nothing(listed: 
 async def ahead_as_a_learner(stage: Stage, name: str = "d") -> Machine:
     """It has lost its power, and holds writes that the one voter lacks which is left. The store is down."""
     await stage.for_seconds(20)
-    cluster, behind = serving(stage), followers(stage)[0]
+    behind = followers(stage)[0]
     learner = await lasting_learner(stage, name)
     assert behind.agent is not None
     loop = behind.agent.loop
     await stage.until(lambda _: any(v.volume for v in loop.memory.cautions.last_learners), WELL, "seen on its volume")
+    await left_with(stage, behind, learner)
+    return learner
+
+
+async def left_with(stage: Stage, behind: Machine, learner: Machine) -> None:
+    """The voter falls behind the learner, which loses its power as all others are destroyed."""
+    cluster = serving(stage)
     isolate(stage, behind.name)
     await stage.for_seconds(12)
     await stage.until(lambda _: holds(learner, cluster.committed), WELL, "in step", every=INSTANT)
 
     learner.lose_power()
-    destroy(stage, set(stage.machines) - {behind.name, name})
+    destroy(stage, set(stage.machines) - {behind.name, learner.name})
     stage.network.heal()
-    return learner
 
 
 @pytest.mark.parametrize("returns", [True, False])
@@ -131,6 +137,44 @@ def test_a_learner_whose_volume_is_late_is_awaited_until_given_up(*, returns: bo
         assert (stage.judge.charters[2].by == "d") is returns
 
     told("abc", story, loses=not returns)
+
+
+def test_a_learner_that_is_taken_away_while_its_volume_is_late_is_awaited_and_holds_its_instance() -> None:
+    async def story(stage: Stage) -> None:
+        late = await ahead_as_a_learner(stage)
+        late.presence = Presence.LEAVING
+        stage.store.recover()
+        await stage.for_seconds(20)
+        right = mount_late(late)
+        await stage.for_seconds(LONG)
+        assert (generations(stage), late.released) == ([1], False)
+
+        late.remount(right)
+
+        await stage.until(founded(2), WELL, "recovered")
+
+    told("abc", story)
+
+
+def test_a_learner_is_awaited_that_came_after_the_survivors_last_look_at_a_quorum() -> None:
+    async def story(stage: Stage) -> None:
+        await stage.for_seconds(20)
+        behind = followers(stage)[0]
+        assert behind.agent is not None
+        behind.agent.life.pause()
+        learner = await lasting_learner(stage)
+        await stage.for_seconds(5)
+        await left_with(stage, behind, learner)
+        await stage.for_seconds(10)
+        stage.store.recover()
+        behind.heal()
+        await stage.for_seconds(LONG)
+        assert generations(stage) == [1]
+
+        learner.power_on()
+        await stage.until(founded(2), WELL, "recovered")
+
+    told("abc", story)
 
 
 def test_a_learner_whose_volume_is_late_hears_that_from_a_peer_and_restores_no_snapshot() -> None:
