@@ -15,7 +15,7 @@ from msgspec.structs import replace
 
 from eco.core import claims, reseeding, seeding, survivors
 from eco.core.decision import Cautions, Memory, Situation
-from eco.core.model import ArchiveView, Charter, DataSet, Holding, Origin, Report, Snapshot, Verdict
+from eco.core.model import MEMBER, ArchiveView, Charter, DataSet, Holding, Origin, Report, Snapshot, Verdict
 from eco.core.seeding import listed
 from eco.core.sight import Known, Sight, Unknown
 from eco.core.view import LOST, Evidence, View, former_member
@@ -33,7 +33,7 @@ WITHOUT_QUORUM = frozenset(
 """What agents say that see no quorum serve."""
 
 FAR = 1 << 62
-"""The last entry of a log that nobody has read."""
+"""Term and index of the last entry of a log that nobody has read."""
 
 
 class Node(Struct, frozen=True):
@@ -198,7 +198,7 @@ def _as_if_frozen(sight: Sight[Report], number: int) -> Sight[Report]:
         return sight
     match sight.value.holding:
         case Holding.RUNNING:  # nobody knows how far the log reaches while etcd writes it
-            return Known(replace(sight.value, holding=Holding.HOLDING, frozen=number, last_index=FAR))
+            return Known(replace(sight.value, holding=Holding.HOLDING, frozen=number, last_term=FAR, last_index=FAR))
         case Holding.HOLDING | Holding.DAMAGED:
             return Known(replace(sight.value, frozen=number))
         case Holding.EMPTY | Holding.LATE:
@@ -277,11 +277,11 @@ def _source(view: View, source: DataSet | Snapshot | None) -> str:
         return f"{known}: that shows when it is read, and {instead} would take its place"
     if source.last_index != FAR:
         return survivors.described(source)
-    unread = sorted(each.holder for each in survivors.data_sets(view) if each.last_index == FAR)
+    logs = sorted(s.holder for s in survivors.data_sets(view) if (s.place, s.generation) == (MEMBER, source.generation))
     archive = survivors.archive_of(view)
     newest = archive.snapshots[-1] if archive and archive.snapshots else None
     unless = f", unless {survivors.described(newest)} reaches further" if newest else ""
-    longest = f"the longest of the logs of {listed(unread)}" if len(unread) > 1 else f"the log of {unread[0]}"
+    longest = f"the longest of the logs of {listed(logs)}" if len(logs) > 1 else f"the log of {logs[0]}"
     return f"{longest}, which will be read once etcd is stopped there{unless}"
 
 

@@ -129,6 +129,25 @@ def test_the_log_of_a_running_etcd_is_not_called_read() -> None:
     assert seen.source.startswith("the log of a, which will be read once etcd is stopped there, unless the snapshot")
 
 
+def test_what_was_set_aside_is_not_preferred_to_the_log_of_a_running_etcd() -> None:
+    """An etcd that has served tells no last entry, and so no term."""
+    aside = DataSet("a", "20260301T100000Z-g1-rejoin", 1, "before", 2, 100)
+    running = report("a", holding=Holding.RUNNING, last_term=0, last_index=950, member_id="1", aside=(aside,))
+
+    seen, _ = considered(look(a=running), "b", "c")
+
+    assert seen.source == "the log of a, which will be read once etcd is stopped there"
+
+
+@pytest.mark.parametrize("term", [0, 2])
+def test_a_running_etcd_and_a_stopped_one_may_each_have_the_longer_log(term: int) -> None:
+    running = report("a", holding=Holding.RUNNING, last_term=term, member_id="1")
+
+    seen, _ = considered(look(a=running, b=report("b")), "c")
+
+    assert seen.source.startswith("the longest of the logs of a and b")
+
+
 def test_what_a_log_held_before_its_etcd_was_started_is_not_shown_as_its_end() -> None:
     seen, _ = considered(look(a=report("a", holding=Holding.RUNNING, last_index=900, member_id="1"), b=report("b")))
 
