@@ -95,6 +95,7 @@ class Answer(Struct, frozen=True):
     leader: str = ""
     serving: bool = False
     is_learner: bool = False
+    leaving: bool = False
     revision: int = 0
     etcd: str = ""
     desired: int | None = None
@@ -184,7 +185,8 @@ def verdict(survey: Survey, *, vacancies: bool = False) -> tuple[bool, str]:
     wanted and that nobody has provided are not missed."""
     heard = answers(survey)
     serving = [answer for answer in heard if answer.serving and not answer.is_learner]
-    wanted = len(survey) if vacancies else max([len(survey), *(answer.desired or 0 for answer in heard)])
+    staying = len(survey) - sum(answer.leaving and not answer.serving for answer in heard)
+    wanted = staying if vacancies else max([staying, *(answer.desired or 0 for answer in heard)])
     clusters = {answer.cluster_id for answer in serving}
     leaders = {answer.leader for answer in serving}
     if not heard:

@@ -140,6 +140,19 @@ async def test_who_is_leaving_and_silent_is_not_missed(trio: list[FakeAgent], ad
     assert verdict(survey) == (True, "healthy: 3 of 3 nodes serve")
 
 
+@pytest.mark.parametrize(("desired", "told"), [(2, "healthy: 2 of 2"), (3, "unhealthy: 2 of 3")])
+async def test_who_has_left_and_still_answers_is_missed_only_by_a_group_that_wants_so_many(
+    eco: Eco, trio: list[FakeAgent], desired: int, told: str
+) -> None:
+    for agent in trio:
+        agent.document["desired"] = desired
+    trio[2].document |= {"situation": "LEAVING", "leaving": True, "serving": False}
+
+    result = await eco("status", "--endpoints", where(trio))
+
+    assert f"· {told} nodes serve" in result.stdout
+
+
 async def test_a_vacancy_is_excused_and_nothing_else_with_it(trio: list[FakeAgent]) -> None:
     left = [Endpoint(each.address.host, each.address.status_port, each.name) for each in trio[:2]]
     short = await ask_all(left)
