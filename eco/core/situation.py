@@ -453,15 +453,23 @@ def _nobody(*, lasts: bool) -> str:
     return "nobody is missing: it may be an election"
 
 
+def _mute(view: View, *, lasts: bool) -> list[str]:
+    """The voters that my etcd lists and that do not answer, where no report shows them missing. One that has just been
+    started answers nobody yet."""
+    mute = [m for m in view.voters if view.recorded and view.status_of(m.id) is None]
+    added = [f"{view.name_of(m)} (a voter on no record)" for m in mute if m.id not in view.recorded]
+    hung = [m for m in mute if lasts and m.id in view.recorded and view.alive(view.recorded[m.id])]
+    return [*added, *(f"{view.name_of(m)} (its etcd runs, and does not answer)" for m in hung)]
+
+
 def _missed(view: View, memory: Memory, policy: Policy) -> str:
     """Who is awaited, and every way out."""
     newest = {v.name: v for voters in view.known_sets for v in voters if v.member_id != view.my_id}
     voters = [v for v in newest.values() if v.name != view.o.me and not view.alive(v)]
-    added = (m for m in view.voters if view.recorded and m.id not in view.recorded and view.status_of(m.id) is None)
-    awaited = [*map(view.called, voters), *(f"{view.name_of(m)} (a voter on no record)" for m in added)]
     reason = unusable(view, policy)
     since = memory.leaderless_since
     lasts = since is not None and view.o.now - since >= policy.unhealthy_member_ttl
+    awaited = [*map(view.called, voters), *_mute(view, lasts=lasts)]
     new = any(view.o.now - seen < policy.unhealthy_member_ttl for _, seen in memory.generations[-1:])
     nobody = "nobody else is missing" if reason else _nobody(lasts=lasts and not new)
     whom = f"awaiting {listed(sorted(awaited))}" if awaited else nobody

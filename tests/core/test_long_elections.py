@@ -24,6 +24,15 @@ def test_what_has_lasted_for_minutes_is_not_called_an_election() -> None:
     assert later.because.endswith("no election takes so long: mend what an alarm names, else ask eco recover")
 
 
+def test_a_voter_whose_etcd_hangs_is_named_beside_the_one_that_is_lost() -> None:
+    status = MemberStatus("ma", "c1", "", 2, 50, 50, 7, is_learner=False)
+    members = tuple(Member(v.member_id, v.name, v.peer_urls) for v in founding().founders)
+    peers = {"b": says("b", Holding.RUNNING), "c": nothing("c")}
+    o = scene(mine(), peers, process=RUNNING, mine=Known(Cluster(status, members, readable=False)))
+
+    assert "awaiting b (its etcd runs, and does not answer) and c;" in settled(o).because
+
+
 def test_voters_that_are_known_to_be_lost_are_not_said_to_be_awaited() -> None:
     o = scene(mine(), {name: nothing(name) for name in "bc"}, process=RUNNING)
 
