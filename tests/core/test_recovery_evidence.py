@@ -435,10 +435,11 @@ def test_an_older_generation_is_not_given_back_while_a_newer_one_is_known() -> N
     assert vet(adopt, View(told), Memory(), POLICY).startswith("I3")
 
 
-def test_a_learner_that_cannot_read_its_disk_is_awaited_on_its_own_word() -> None:
+def test_a_silent_learner_is_awaited_on_the_word_of_a_peer() -> None:
     """The survivor lags, and has never heard of it."""
-    blind = Report("d", "", "", "BLIND", "", Holding.LATE, last_learners=(voter("d"),))
+    newcomer = nothing("e", last_learners=(voter("d"),))
+    peers = {"b": None, "c": None, "d": None, "e": newcomer}
 
-    decision = settled(scene(mine(pledge=2, lost="bc"), {"b": None, "c": None, "d": blind}, gone=("b", "c")))
+    decision = settled(scene(mine(pledge=2, lost="bc"), peers, gone=("b", "c")))
 
-    assert "awaiting d, whose log may be the longest, as it was a learner" in decision.because
+    assert "awaiting d, whose log may be the longest, as it was a learner;" in decision.because

@@ -3180,7 +3180,7 @@ FOUND = (
         "eco/core/claims.py",
         "known = last_learners(view, memory.cautions.last_learners)",
         "known = memory.cautions.last_learners",
-        "tests/core/test_recovery_evidence.py::test_a_learner_that_cannot_read_its_disk_is_awaited_on_its_own_word",
+        "tests/core/test_recovery_evidence.py::test_a_silent_learner_is_awaited_on_the_word_of_a_peer",
     ),
     mutant(
         "found: a learner that leaves is not awaited without its volume",
