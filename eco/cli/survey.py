@@ -185,7 +185,8 @@ def verdict(survey: Survey, *, vacancies: bool = False) -> tuple[bool, str]:
     wanted and that nobody has provided are not missed."""
     heard = answers(survey)
     serving = [answer for answer in heard if answer.serving and not answer.is_learner]
-    staying = len(survey) - sum(answer.leaving and not answer.serving for answer in heard)
+    counted = {line.id for answer in serving for line in answer.members}
+    staying = len(survey) - sum(a.leaving and not a.serving and a.member_id not in counted for a in heard)
     wanted = staying if vacancies else max([staying, *(answer.desired or 0 for answer in heard)])
     clusters = {answer.cluster_id for answer in serving}
     leaders = {answer.leader for answer in serving}

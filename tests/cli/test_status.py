@@ -145,12 +145,22 @@ async def test_who_has_left_and_still_answers_is_missed_only_by_a_group_that_wan
     eco: Eco, trio: list[FakeAgent], desired: int, told: str
 ) -> None:
     for agent in trio:
-        agent.document["desired"] = desired
+        agent.document |= {"desired": desired, "members": agent.document["members"][:2]}
     trio[2].document |= {"situation": "LEAVING", "leaving": True, "serving": False}
 
     result = await eco("status", "--endpoints", where(trio))
 
     assert f"· {told} nodes serve" in result.stdout
+
+
+async def test_who_is_leaving_is_missed_while_the_cluster_counts_on_its_vote(eco: Eco, trio: list[FakeAgent]) -> None:
+    for agent in trio:
+        agent.document["desired"] = 2
+    trio[2].document |= {"situation": "PAUSED", "leaving": True, "serving": False}
+
+    result = await eco("status", "--endpoints", where(trio))
+
+    assert "· unhealthy: 2 of 3 nodes serve" in result.stdout
 
 
 async def test_a_vacancy_is_excused_and_nothing_else_with_it(trio: list[FakeAgent]) -> None:
