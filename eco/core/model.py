@@ -936,7 +936,7 @@ class Report(Struct, frozen=True):
     lent: tuple[str, ...] = ()
     """The snapshots as which it has done so, for this claim."""
     dropped: tuple[Id, ...] = ()
-    """The former voters, on record or named by a peer, whose removal its database had applied when last read;
+    """The former members, on record or named by a peer, whose removal its database had applied when last read;
     all such members while it cannot ask the store."""
     forced: bool = False
     """Its data has removed most voters by itself: how far that log goes says nothing of anybody else's."""

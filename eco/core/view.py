@@ -727,9 +727,10 @@ class View:
 
     @property
     def dropped(self) -> tuple[Id, ...]:
-        """The former voters, on record or still named by a peer, whose removal my data holds: it has all that they
+        """The former members, on record or still named by a peer, whose removal my data holds: it has all that they
         were sent. Without the store it is all that were removed: who has the records holds them against those."""
         former = {voter.member_id for _, voter in self.former_since(self.generation)} | self.unrecorded
+        former |= {learner.member_id for report in self.reports.values() for learner in report.last_learners}
         return tuple(i for i in sorted(self._removals) if i in former or self.registry is None)
 
     @property

@@ -177,6 +177,32 @@ def test_a_learner_is_awaited_that_came_after_the_survivors_last_look_at_a_quoru
     told("abc", story)
 
 
+@pytest.mark.parametrize("listed", [Presence.PRESENT, Presence.LEAVING])
+def test_a_learner_whose_removal_one_survivor_holds_is_not_awaited_on_the_word_of_another(listed: Presence) -> None:
+    async def story(stage: Stage) -> None:
+        await stage.for_seconds(20)
+        cluster, (behind, ahead, *_) = serving(stage), followers(stage)
+        stage.provider.desired, learner = 6, stage.add("f")
+        learner.start_agent()
+        await stage.until(lambda _: learner.process is not None, WELL, "joined", every=INSTANT)
+        stage.store.down = "503"
+        await stage.for_seconds(40)
+        isolate(stage, behind.name)
+        learner.lose_power()
+        stage.provider.desired, learner.presence = 5, listed
+        stage.store.recover()
+        await stage.until(lambda _: len(cluster.members) == len(cluster.voters()), WELL, "removed")
+        await stage.for_seconds(30)
+
+        await leave_only(stage, ahead.name, but=behind.name + learner.name)
+        stage.network.heal()
+        await stage.for_seconds(LONG)
+
+        assert generations(stage) == [1, 2]
+
+    told("abcde", story)
+
+
 def test_a_learner_whose_volume_is_late_hears_that_from_a_peer_and_restores_no_snapshot() -> None:
     """It is the first by name, and all that it knew lies on that volume."""
 
