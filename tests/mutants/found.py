@@ -2937,8 +2937,8 @@ FOUND = (
     mutant(
         "found: what was set aside holds an instance for ever",
         "eco/core/news.py",
-        "view.disk.data is not Data.ABSENT)",
-        "(view.disk.data is not Data.ABSENT or view.disk.aside))",
+        "if disk is None or disk.data is Data.ABSENT:",
+        "if disk is None or (disk.data is Data.ABSENT and not disk.aside):",
         "tests/sim/test_surplus_nodes.py::test_what_was_set_aside_holds_no_instance_while_a_cluster_serves",
     ),
     mutant(
@@ -2951,8 +2951,8 @@ FOUND = (
     mutant(
         "found: a broken machine lets its instance end while it is a voter",
         "eco/core/news.py",
-        "view.o.me not in map(view.name_of, view.theirs.members)",
-        "True",
+        "view.o.me in map(view.name_of, theirs.members)",
+        "False",
         "tests/sim/test_surplus_nodes.py::test_a_broken_machine_holds_its_instance_until_the_others_serve_without_it_and_no_longer",
     ),
     mutant(
