@@ -346,6 +346,7 @@ def refresh(chaos: Chaos, machine: Machine, dice: random.Random, lasts: float) -
     """Have it leave, or all of them, held by a lifecycle hook; new ones come."""
     del lasts
     for each in dice.choice(([machine], [machine], list(chaos.stage.machines.values()))):
+        each.released = False  # a word from before there was a hook ends none
         chaos.hook(each)
         chaos.newcomer()
 
