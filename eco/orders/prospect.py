@@ -198,7 +198,8 @@ def _as_if_frozen(sight: Sight[Report], number: int) -> Sight[Report]:
         return sight
     match sight.value.holding:
         case Holding.RUNNING:  # nobody knows how far the log reaches while etcd writes it
-            return Known(replace(sight.value, holding=Holding.HOLDING, frozen=number, last_term=FAR, last_index=FAR))
+            term = sight.value.last_term or FAR  # told until it has had a leader
+            return Known(replace(sight.value, holding=Holding.HOLDING, frozen=number, last_term=term, last_index=FAR))
         case Holding.HOLDING | Holding.DAMAGED:
             return Known(replace(sight.value, frozen=number))
         case Holding.EMPTY | Holding.LATE:
