@@ -443,3 +443,11 @@ def test_a_silent_learner_is_awaited_on_the_word_of_a_peer() -> None:
     decision = settled(scene(mine(pledge=2, lost="bc"), peers, gone=("b", "c")))
 
     assert "awaiting d, whose log may be the longest, as it was a learner;" in decision.because
+
+
+def test_what_a_peer_offers_while_the_store_is_away_is_kept_when_it_falls_silent() -> None:
+    heard = scene(mine(), {"d": says("d", Holding.HOLDING, (2, 70))}, registry=SILENT)
+
+    later = tick(settled(heard).memory, scene(mine(), {"d": None}), POLICY)
+
+    assert [(each.holder, each.last_index) for each in later.memory.cautions.offered] == [("d", 70)]

@@ -846,7 +846,7 @@ FOUND = (
         "eco/core/cautions.py",
         "offered=_offered(view, told)",
         "offered=_offered(view, told) if view.registry else told.offered",
-        "tests/sim/test_sources_that_blink.py::test_a_learner_that_was_heard_while_the_store_failed_is_awaited_when_that_is_back",
+        "tests/core/test_recovery_evidence.py::test_what_a_peer_offers_while_the_store_is_away_is_kept_when_it_falls_silent",
     ),
     mutant(
         "found: young images prove that nothing is missing",
