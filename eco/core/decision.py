@@ -7,12 +7,12 @@ from typing import TYPE_CHECKING
 
 from msgspec import Struct, field
 
-from eco.core.model import DataSet, Voter  # noqa: TC001 - cautions are read from a file by their types
+from eco.core.model import DataSet, Id, Voter  # noqa: TC001 - cautions and lacks are read from a file by their types
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
-    from eco.core.model import Id, Setup
+    from eco.core.model import Setup
     from eco.core.steps import Step
 
 
