@@ -3166,7 +3166,7 @@ FOUND = (
         "eco/core/forgetting.py",
         " and view.cluster.mine.leader not in known.holders",
         "",
-        "tests/sim/test_set_back.py::test_nothing_is_lost_where_the_only_whole_log_has_led_although_its_agent_was_away_just_then",
+        "tests/sim/test_who_had_come_how_far.py::test_nothing_is_lost_where_the_only_whole_log_has_led_although_its_agent_was_away_just_then",
     ),
     mutant(
         "found: a learner is noted only beside a quorum",

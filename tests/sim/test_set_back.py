@@ -10,20 +10,7 @@ import pytest
 
 from eco.core.model import MEMBER, Presence
 from eco.sim.stage import Stage, healthy
-from tests.sim.stories import (
-    AVAILABLE,
-    INSTANT,
-    WELL,
-    destroy,
-    followers,
-    founded,
-    generations,
-    leader,
-    leave_only,
-    serving,
-    told,
-    wipe,
-)
+from tests.sim.stories import AVAILABLE, WELL, destroy, followers, founded, generations, leader, leave_only, told, wipe
 
 if TYPE_CHECKING:
     from eco.sim.disk import Volume
@@ -184,33 +171,6 @@ def test_what_was_given_up_and_has_lost_its_stamp_outranks_nothing_once_it_is_se
         await stage.until(healthy("c"), WELL, "recovered")
 
         assert stage.judge.charters[3].source == MEMBER
-
-    told("abc", story)
-
-
-def test_nothing_is_lost_where_the_only_whole_log_has_led_although_its_agent_was_away_just_then() -> None:
-    async def story(stage: Stage) -> None:
-        before = await power_cycled(stage)
-        await stage.for_seconds(400)
-        for machine in stage.machines.values():
-            machine.lose_power()
-        whole, *others = stage.machines.values()
-        for machine in others:
-            machine.volume.stamp, machine.volume.files = before[machine.name].stamp, before[machine.name].files
-        for machine in stage.machines.values():
-            machine.power_on()
-        await stage.until(
-            lambda _: bool(whole.process) and any(m.process for m in others), WELL, "two run", every=INSTANT
-        )
-        whole.kill_agent()
-        await stage.until(healthy("abc"), WELL, "well")
-
-        for machine in others:
-            assert machine.process is not None
-            serving(stage).move(machine.process.files.member)
-            await stage.for_seconds(OFTEN)
-
-        assert generations(stage) == [1], stage.judge.charters[2].loss
 
     told("abc", story)
 

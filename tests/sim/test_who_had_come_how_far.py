@@ -261,3 +261,28 @@ def test_a_cluster_that_is_reverted_to_before_members_were_replaced_goes_on(othe
         assert stage.judge.charters[2].origin is (Origin.ADOPTED if others else Origin.SNAPSHOT)
 
     told("abc", story, snapshots_every=OFTEN, loses=True)
+
+
+def test_nothing_is_lost_where_the_only_whole_log_has_led_although_its_agent_was_away_just_then() -> None:
+    async def story(stage: Stage) -> None:
+        before = await power_cycled(stage)
+        await stage.for_seconds(400)
+        off(stage)
+        whole, *others = stage.machines.values()
+        for machine in others:
+            one_image(machine, before)
+        on(stage)
+        await stage.until(
+            lambda _: bool(whole.process) and any(m.process for m in others), WELL, "two run", every=INSTANT
+        )
+        whole.kill_agent()
+        await stage.until(healthy("abc"), WELL, "well")
+
+        for machine in others:
+            assert machine.process is not None
+            serving(stage).move(machine.process.files.member)
+            await stage.for_seconds(OFTEN)
+
+        assert generations(stage) == [1], stage.judge.charters[2].loss
+
+    told("abc", story)
