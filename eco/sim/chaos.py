@@ -80,6 +80,7 @@ class Plan(Struct, frozen=True):
     """In the end all is well again, and the cluster has to be, too; else there is chaos to the end."""
     habits: tuple[Fault, ...] = ()
     """What is so before the first machine starts."""
+    length: float = LENGTH
 
     @property
     def early(self) -> bool:
@@ -242,7 +243,7 @@ class Chaos:
             self.begin(fault)
         if plan.healing:
             await self.heal()
-        await stage.for_seconds(max(30.0, LENGTH - stage.loop.time()))
+        await stage.for_seconds(max(30.0, plan.length - stage.loop.time()))
         stage.judge.whole()
 
     def begin(self, fault: Fault) -> None:

@@ -332,7 +332,7 @@ class Game:
     """How plans are drawn, and who plays them."""
 
     drawn: Callable[[int], Plan] = drawn
-    player: type[Plays] = Plays
+    player: type[Chaos] = Plays
 
     def play(self, plan: Plan) -> Stage:
         """Play it to its end. Raises `Violation`, `Deadlock`."""

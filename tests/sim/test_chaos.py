@@ -23,6 +23,7 @@ from eco.sim.script import of_plan
 from eco.sim.script_reader import read
 from eco.sim.stage import Stage, healthy
 from eco.sim.trace import Violation
+from tests.sim import bursts
 from tests.sim.stories import WELL, followers, founded, leader, serving, told, wipe
 
 if TYPE_CHECKING:
@@ -52,6 +53,11 @@ def test_the_power_can_be_cut_before_whatever_is_done_to_a_disk(monkeypatch: pyt
         play(drawn(seed))
     assert len(seen) > 5
     assert {label for label in seen if not label.startswith(LABELS)} == set()
+
+
+@pytest.mark.parametrize("seed", range(5))
+def test_a_burst_of_faults_is_over_sooner(seed: int) -> None:
+    assert play(bursts.drawn(seed)).seconds < LENGTH
 
 
 def test_another_seed_gives_another_trace() -> None:
