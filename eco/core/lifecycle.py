@@ -287,7 +287,20 @@ def _register_unseen(view: View) -> Adopt | None:
 
 def _wait(view: View, memory: Memory, policy: Policy, because: str) -> Step:
     mine = upkeep.hand_over(view, memory, policy) or reseeding.tidy(view) or _renewed(view, policy)
-    return mine or reseeding.give_back(view) or reseeding.ahead(view, memory, policy) or Hold(because)
+    mine = mine or reseeding.give_back(view) or _suspended(view, memory, policy)
+    return mine or reseeding.ahead(view, memory, policy) or Hold(because)
+
+
+def _suspended(view: View, memory: Memory, policy: Policy) -> Stop | None:
+    """An etcd that only tells nothing may be in a quorum that no agent sees; one that a signal has stopped is in none.
+    It is not restarted at once: whether its data may still serve is asked as before any start."""
+    process, since = view.o.process, memory.unserved_since
+    if not isinstance(process, Running) or not process.suspended or since is None:
+        return None
+    startable = view.disk is not None and view.disk.data is Data.PRESENT and not view.leap
+    if not startable or view.o.now - since < policy.restart_patience:
+        return None
+    return Stop("no quorum serves, and my etcd was suspended by a signal: end it, to start it anew")
 
 
 def _reseeding(view: View, memory: Memory, policy: Policy, because: str) -> Step:
@@ -460,8 +473,9 @@ TABLE: tuple[Row, ...] = (
         Situation.WAITING_FOR_QUORUM,
         situation.waiting_for_quorum,
         _wait,
-        "holds, and names who is awaited; where every disk is lost, makes the best snapshot ready meanwhile",
-        (MoveLeader, Release, SetAside, Adopt, Restore),
+        "holds, and names who is awaited; ends an etcd that was suspended; where every disk is lost, makes the best "
+        "snapshot ready meanwhile",
+        (MoveLeader, Release, SetAside, Adopt, Stop, Restore),
         "nothing",
     ),
 )

@@ -695,7 +695,8 @@ class Running(Struct, frozen=True):
     """etcd runs, as our child or adopted from an earlier agent, since `since`.
 
     `setup` is what it was started with, None where an agent started it that did not write that down; `renewals` how
-    often in a row it was started anew for another setup, each time within a week.
+    often in a row it was started anew for another setup, each time within a week. One that is `suspended` was stopped
+    by a signal: it takes part in nothing.
     """
 
     pid: int
@@ -703,6 +704,7 @@ class Running(Struct, frozen=True):
     adopted: bool = False
     setup: Setup | None = None
     renewals: int = 0
+    suspended: bool = False
 
 
 Process: TypeAlias = Stopped | Running

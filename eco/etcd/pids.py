@@ -42,6 +42,13 @@ def lives(pid: int, started: str) -> bool:
     return True
 
 
+def is_suspended(pid: int) -> bool:
+    """Whether a signal has stopped it (SIGSTOP, SIGTSTP); False where /proc does not tell."""
+    with suppress(Unavailable):
+        return _from_proc(pid)[0] == "T"
+    return False
+
+
 def is_running(pid: int, started: str, data: Path) -> bool:
     """Whether this very process still runs and its command line names the directory."""
     return start_time(pid) == started and names(_command(pid), data)

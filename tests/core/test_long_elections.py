@@ -6,9 +6,9 @@ import pytest
 from msgspec.structs import replace
 
 from eco.core.decision import Memory, Situation
-from eco.core.model import Cluster, Holding, Member, MemberStatus, Running, Stopped
+from eco.core.model import Cluster, Data, Holding, Member, MemberStatus, Observation, Running, Stopped
 from eco.core.sight import Known
-from eco.core.steps import Stop
+from eco.core.steps import Hold, Stop
 from eco.core.survivors import forgetful
 from eco.core.tick import tick
 from eco.core.view import View
@@ -31,6 +31,27 @@ def test_a_voter_whose_etcd_hangs_is_named_beside_the_one_that_is_lost() -> None
     o = scene(mine(), peers, process=RUNNING, mine=Known(Cluster(status, members, readable=False)))
 
     assert "awaiting b (its etcd runs, and does not answer) and c;" in settled(o).because
+
+
+def suspended() -> Observation:
+    """Every etcd runs, no quorum serves, and a signal has stopped mine."""
+    peers = {name: says(name, Holding.RUNNING) for name in "bc"}
+    return scene(mine(), peers, process=replace(RUNNING, suspended=True))
+
+
+def test_without_a_quorum_an_etcd_is_ended_only_once_it_is_suspended_and_has_long_served_nothing() -> None:
+    o = suspended()
+    memory, due = tick(Memory(), o, POLICY).memory, o.now + POLICY.restart_patience
+
+    assert isinstance(tick(memory, replace(o, now=due), POLICY).step, Stop)
+    assert isinstance(tick(memory, replace(o, now=due - 1), POLICY).step, Hold)
+    assert isinstance(tick(memory, replace(o, now=due, process=RUNNING), POLICY).step, Hold)
+
+
+def test_a_suspended_etcd_whose_data_was_deleted_is_not_ended_while_others_may_come_back() -> None:
+    o = replace(suspended(), disk=Known(replace(mine(), data=Data.ABSENT)))
+
+    assert isinstance(settled(o).step, Hold)
 
 
 def test_voters_that_are_known_to_be_lost_are_not_said_to_be_awaited() -> None:

@@ -6,6 +6,8 @@ from typing import TYPE_CHECKING
 
 import pytest
 
+from eco.agent.claiming import GRACE
+from eco.core.policy import Policy
 from tests.e2e.harness import UNHEALTHY_TTL
 from tests.e2e.patience import throughout
 from tests.e2e.processes import is_alive
@@ -31,6 +33,19 @@ def test_a_paused_leader_is_succeeded_and_comes_back_as_a_follower_row6(trio: Fl
     trio.healthy(within=20)
     assert trio.ids() == ids
     assert trio.leader() is not leader
+
+
+@pytest.mark.long
+def test_paused_etcds_that_the_quorum_needs_are_started_anew_row6(trio: Fleet) -> None:
+    ids = trio.ids()
+    trio.ledger.flowing()
+
+    paused = [trio[name].pause_etcd() for name in "ab"]
+
+    trio.healthy(within=Policy().restart_patience + GRACE + 30)
+    trio.ledger.flowing()
+    assert trio.ids() == ids
+    assert not any(map(is_alive, paused))
 
 
 def leads(fleet: Fleet) -> Node:

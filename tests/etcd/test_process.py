@@ -269,7 +269,9 @@ async def test_a_process_that_is_stopped_by_a_signal_can_still_be_ended(node: No
     child = node.child()
     pid = await node.start(child)
     await node.serving()
+    assert not running(child).suspended
     os.kill(pid, signal.SIGSTOP)
+    await wait_until(lambda: running(child).suspended or sys.platform != "linux", 5, "it is seen to be suspended")
 
     await child.stop(0.2)
 
