@@ -101,7 +101,7 @@ def prospect(o: Observation, policy: Policy, order: Order | None = None) -> Pros
         generation=generation,
         number=max(view.next_number, generation + 1, order.number if order else 0) if view.registry else 0,
         serving=serving(view),
-        nodes=tuple(_node(name, sight) for name, sight in sorted(o.peers.items())),
+        nodes=tuple(_node(view, name, sight) for name, sight in sorted(o.peers.items())),
         voter_sets=tuple(tuple(_voter(as_it_is, v) for v in voters) for voters in as_it_is.voter_sets),
         blind=blindness(o),
         breach=breach,
@@ -233,7 +233,7 @@ def _with(o: Observation, order: Order | None) -> Observation:
     return replace(o, registry=Known(written))
 
 
-def _node(name: str, sight: Sight[Report]) -> Node:
+def _node(view: View, name: str, sight: Sight[Report]) -> Node:
     if isinstance(sight, Unknown):
         return Node(name, "", sight.because)
     said, runs = sight.value, sight.value.holding is Holding.RUNNING
@@ -242,11 +242,16 @@ def _node(name: str, sight: Sight[Report]) -> Node:
         situation=said.situation,
         because=said.because,
         generation=said.generation,
-        holding=said.holding.value,
+        holding="removed" if _was_removed(view, said) else said.holding.value,
         last_term=0 if runs else said.last_term,
         last_index=0 if runs else said.last_index,
         frozen=said.frozen,
     )
+
+
+def _was_removed(view: View, said: Report) -> bool:
+    """Whether its data is not started because it is a former voter's: an agent calls that damaged, however sound."""
+    return said.holding is Holding.DAMAGED and not said.shortened and view.replaced(said.member_id)
 
 
 def _voter(view: View, voter: Voter) -> VoterLine:
@@ -313,6 +318,8 @@ def _loss(view: View, source: DataSet | Snapshot | None) -> str:
     if source.damage:
         others = [name for name in lost if name != source.holder]
         theirs = f"writes that only {listed(others)} held may be lost; " if others else ""
+        if source.place == MEMBER and _was_removed(view, view.reports[source.holder]):
+            return f"{theirs}{source.holder} was removed from the cluster: what its log gives shows in the recovery"
         return f"{theirs}the data of {source.holder} is damaged: how much of it is lost shows only in the recovery"
     if survivors.lossless(view) or not lost:
         return "more was committed than the logs that are left hold: the writes behind their end may be lost"

@@ -169,6 +169,19 @@ def test_damaged_data_is_not_promised_to_its_last_entry() -> None:
     assert "kept down to the last entry" not in seen.loss
 
 
+def test_the_data_of_a_removed_member_is_not_called_damaged() -> None:
+    """Its agent has one word for all data that must not be started."""
+    o = look(c=report("c", holding=Holding.DAMAGED, member_id="3"))
+    assert isinstance(o.registry, Known)
+    registry = replace(o.registry.value, rosters=(Roster(1, 1, "n", VOTERS[:2], "a", "", "", confirmed=True),))
+
+    seen, _ = considered(replace(o, registry=Known(registry)), "a", "b")
+
+    assert [node.holding for node in seen.nodes] == ["", "", "removed"]
+    assert seen.loss.startswith("writes that only a and b held may be lost; c was removed from the cluster")
+    assert "damaged" not in " ".join(conclusions(seen))
+
+
 def test_where_every_disk_is_lost_the_newest_snapshot_is_what_is_left() -> None:
     o = look((SNAPSHOT,), gone=NAMES)
 
