@@ -26,7 +26,9 @@ _COLOURS = {"SERVING": "green", "CATCHING_UP": "cyan", "DORMANT": "cyan", "CHART
 def picture(survey: Survey) -> RenderableType:
     """Headline, table and sentences."""
     healthy, sentence = verdict(survey)
-    named = {(each.cluster or "?", each.generation) for each in answers(survey) if each.generation}
+    served = min((each.generation for each in answers(survey) if each.serving), default=0)
+    current = (each for each in answers(survey) if not (each.leaving and each.generation < served))
+    named = {(each.cluster or "?", each.generation) for each in current if each.generation}
     names = [f"cluster {cluster} · generation {generation}" for cluster, generation in sorted(named)]
     headline = Text(printable(" · ".join([*names, sentence])), style="bold green" if healthy else "bold yellow")
     lost = sorted({each.lost.says for each in answers(survey) if each.lost is not None})

@@ -2,6 +2,7 @@ from __future__ import annotations
 
 import asyncio
 import json
+import re
 import sys
 from contextlib import aclosing
 from typing import TYPE_CHECKING
@@ -161,6 +162,19 @@ async def test_who_is_leaving_is_missed_while_the_cluster_counts_on_its_vote(eco
     result = await eco("status", "--endpoints", where(trio))
 
     assert "· unhealthy: 2 of 3 nodes serve" in result.stdout
+
+
+@pytest.mark.parametrize(("generation", "named"), [(1, ["2"]), (3, ["2", "3"])])
+async def test_the_headline_names_the_generation_of_a_leaver_unless_a_later_one_serves(
+    eco: Eco, trio: list[FakeAgent], generation: int, named: list[str]
+) -> None:
+    for agent in trio:
+        agent.document |= {"generation": 2, "desired": 2, "members": agent.document["members"][:2]}
+    trio[2].document |= {"situation": "LEAVING", "leaving": True, "serving": False, "generation": generation}
+
+    result = await eco("status", "--endpoints", where(trio))
+
+    assert re.findall(r"generation\s+(\d+)", result.stdout) == named
 
 
 async def test_a_vacancy_is_excused_and_nothing_else_with_it(trio: list[FakeAgent]) -> None:
