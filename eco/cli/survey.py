@@ -170,9 +170,11 @@ def endpoints(text: str) -> tuple[Endpoint, ...]:
 
 async def ask_all(where: Iterable[Endpoint]) -> Survey:
     """Ask all at once; takes `DEADLINE` seconds at most, and is in the order asked. Who is leaving and does not answer
-    is left out: a pod that was scaled away is listed for as long as its claim is there."""
-    survey = await asyncio.gather(*(_ask(endpoint) for endpoint in where))
-    return tuple(seen for seen in survey if isinstance(seen.answer, Known) or not seen.endpoint.leaving)
+    is left out once it is no member: a pod that was scaled away is listed for as long as its claim is there."""
+    survey = tuple(await asyncio.gather(*(_ask(endpoint) for endpoint in where)))
+    heard = answers(survey)
+    members = {line.name for answer in [a for a in heard if a.serving] or heard for line in answer.members}
+    return tuple(s for s in survey if isinstance(s.answer, Known) or not s.endpoint.leaving or s.name in members)
 
 
 def answers(survey: Survey) -> tuple[Answer, ...]:

@@ -177,6 +177,35 @@ async def test_the_headline_names_the_generation_of_a_leaver_unless_a_later_one_
     assert re.findall(r"generation\s+(\d+)", result.stdout) == named
 
 
+@pytest.mark.parametrize(
+    ("serves", "told"), [(True, "unhealthy: 2 of 3 nodes serve"), (False, "unhealthy: no node serves")]
+)
+async def test_who_is_leaving_and_silent_is_missed_while_it_is_a_member(
+    trio: list[FakeAgent], addresses: Addresses, told: str, *, serves: bool
+) -> None:
+    for agent in trio:
+        agent.document |= {"desired": 2, "serving": serves}
+    there = [Endpoint(each.address.host, each.address.status_port, each.name) for each in trio[:2]]
+    gone = addresses.fresh()
+
+    survey = await ask_all([*there, Endpoint(gone.host, gone.status_port, "n3", leaving=True)])
+
+    assert verdict(survey) == (False, told)
+    assert [seen.name for seen in survey] == ["n1", "n2", "n3"]
+
+
+async def test_who_serves_knows_better_whether_a_silent_leaver_is_a_member(
+    trio: list[FakeAgent], addresses: Addresses
+) -> None:
+    trio[2].document = serving("n3", "3", members=4) | {"serving": False}
+    there = [Endpoint(each.address.host, each.address.status_port, each.name) for each in trio]
+    gone = addresses.fresh()
+
+    survey = await ask_all([*there, Endpoint(gone.host, gone.status_port, "n4", leaving=True)])
+
+    assert [seen.name for seen in survey] == ["n1", "n2", "n3"]
+
+
 async def test_a_vacancy_is_excused_and_nothing_else_with_it(trio: list[FakeAgent]) -> None:
     left = [Endpoint(each.address.host, each.address.status_port, each.name) for each in trio[:2]]
     short = await ask_all(left)
