@@ -11,7 +11,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from eco.core.apart import strays
-from eco.core.model import Holding, Medium, Presence
+from eco.core.model import MEMBER, DataSet, Holding, Medium, Presence
 from eco.core.quorum import majority
 from eco.core.seeding import OWNERLESS, excused, listed, obstacle_to_birth, to_watch, unwatched_word
 from eco.core.sight import Known, Unknown
@@ -291,9 +291,10 @@ def _forced_beside(view: View) -> str:
     source, forced = best(view), [s.holder for s in data_sets(view) if is_forced(view, s)]
     if not forced or view.orders or source is None or is_forced(view, source):
         return ""
-    either = (
-        f"the data of {listed(forced)} was forced, and it and {described(source)} may each hold what the other lacks"
-    )
+    other = described(source)
+    if isinstance(source, DataSet) and source.place == MEMBER:  # a dry run does not know how far it goes
+        other = f"the log of {source.holder}"
+    either = f"the data of {listed(forced)} was forced, and it and {other} may each hold what the other lacks"
     return f"{either}: eco recover --yes goes on with the forced data; for the other, move the forced data away"
 
 

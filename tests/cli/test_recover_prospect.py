@@ -36,6 +36,7 @@ from eco.core.model import (
 )
 from eco.core.policy import Policy
 from eco.core.sight import Known, Unknown
+from eco.orders.prospect import FAR, prospect
 from eco.orders.wishes import Wish
 
 if TYPE_CHECKING:
@@ -152,6 +153,15 @@ def test_what_a_log_held_before_its_etcd_was_started_is_not_shown_as_its_end() -
     seen, _ = considered(look(a=report("a", holding=Holding.RUNNING, last_index=900, member_id="1"), b=report("b")))
 
     assert [(node.name, node.last_index) for node in seen.nodes] == [("a", 0), ("b", 900), ("c", 0)]
+
+
+def test_beside_forced_data_no_last_entry_is_made_up_for_a_log_that_is_being_written() -> None:
+    forced = report("c", holding=Holding.DAMAGED, member_id="3", forced=True)
+
+    seen = prospect(look(gone=("b",), a=report("a", holding=Holding.RUNNING, member_id="1"), c=forced), Policy())
+
+    assert str(FAR) not in " ".join(conclusions(seen))
+    assert "the data of c was forced, and it and the log of a may each hold what the other lacks" in seen.obstacle
 
 
 def test_a_damaged_log_is_among_what_is_left() -> None:
