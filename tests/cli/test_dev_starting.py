@@ -17,6 +17,8 @@ from tests.support import wait_until
 if TYPE_CHECKING:
     from pathlib import Path
 
+    from tests.cli.conftest import Eco
+
 
 async def test_a_cluster_ends_with_its_directory(tmp_path: Path) -> None:
     home = Home(tmp_path)
@@ -37,6 +39,20 @@ def test_a_cluster_whose_nodes_were_all_terminated_can_be_started_to_add_others(
     starting.prepare(home, 3, "127.70.0.1", fresh=False, plain=False)
 
     assert home.listing() == group.Listing(1, ())
+
+
+async def test_who_has_turned_tls_on_by_hand_is_told_how_to_get_a_certificate(eco: Eco, tmp_path: Path) -> None:
+    home = Home(tmp_path)
+    home.found(1, "127.70.0.1", plain=True)
+    config = home.node("n1").config
+    before = await eco("dev", "status", "--dir", tmp_path)
+    sides = "".join(f"    {side}-transport-security: {{auto-tls: true}}\n" for side in ("client", "peer"))
+    config.write_text(config.read_text().replace("  etcd:\n", f"  etcd:\n{sides}"))
+
+    after = await eco("dev", "status", "--dir", tmp_path)
+
+    assert "eco tls issue" not in before.stderr
+    assert f"eco tls issue --user dev --role operator --out {home.papers} --config {config}" in after.stderr
 
 
 def test_the_first_words_name_the_configuration_of_a_node_that_is_listed(tmp_path: Path) -> None:

@@ -2,11 +2,14 @@
 
 from __future__ import annotations
 
+from contextlib import suppress
 from typing import TYPE_CHECKING
 
 from eco.cli.calling import with_certificate
 from eco.cli.survey import of
+from eco.config import load
 from eco.core.sight import Known
+from eco.errors import EcoError
 from eco.status.client import authority
 
 if TYPE_CHECKING:
@@ -21,6 +24,16 @@ def agents(home: Home) -> tuple[Endpoint, ...]:
     """Where the agents answer. Raises `EcoError` when no cluster was made here."""
     tls = with_certificate(home.papers / f"{ME}.crt") if home.papers.is_dir() else None
     return of(home.listing().instances, tls)
+
+
+def uncertified(home: Home) -> str:
+    """What to do where TLS was turned on in a cluster that was begun without; "" elsewhere."""
+    for node in () if home.papers.is_dir() else (home.node(each.name) for each in home.listing().instances):
+        with suppress(EcoError):  # its agent tells what is wrong with the file
+            if load(node.config, runs=False).etcd.own_tls:
+                issue = f"eco tls issue --user {ME} --role operator --out {home.papers} --config {node.config}"
+                return f"{node.name} has auto-tls, and eco dev calls in clear text until it has a certificate: {issue}"
+    return ""
 
 
 def page(home: Home, survey: Survey) -> str:

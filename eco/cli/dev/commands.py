@@ -10,9 +10,9 @@ from typing import Annotated, Any
 import typer
 
 from eco.cli.argv import CONFIG_VARIABLE
-from eco.cli.console import Output, console, fail, say, say_json
+from eco.cli.console import Output, console, fail, say, say_json, warn
 from eco.cli.dev import processes, starting
-from eco.cli.dev.calling import agents, etcdctl_options, page
+from eco.cli.dev.calling import agents, etcdctl_options, page, uncertified
 from eco.cli.dev.control import Order, Verb, ask
 from eco.cli.dev.home import MOST_NODES, Home
 from eco.cli.dev.places import DEFAULT_BASE, can_bind
@@ -110,6 +110,8 @@ def status(context: typer.Context, directory: DirOption = None, output: OutputOp
     """Show every node, and whether its agent runs. Exit codes as of [bold]eco status[/bold]."""
     home = _home(context, directory)
     survey = _survey(home)
+    if advice := uncertified(home):
+        warn(advice)
     nodes = _order(home, Order(Verb.STATUS))["nodes"]
     if output is Output.JSON:
         say_json({**document(survey), "processes": nodes})
