@@ -339,8 +339,8 @@ class Records:
 
     def _remember(self, o: Observation) -> None:
         """Keep in my stamp what neither the store nor this agent alone should know: the last rosters, a failed sync,
-        a removal, etcd's version and number of voters, the number under which my cluster is registered by now, and the
-        volume: etcd may have been started before the provider could name it.
+        a removal, my peer URLs, etcd's version and number of voters, the number under which my cluster is registered by
+        now, and the volume: etcd may have been started before the provider could name it.
         """
         view = view_of(o)
         if view.disk is None or not view.disk.stamped or view.covered:
@@ -348,6 +348,7 @@ class Records:
         then = view.disk.stamp
         if view.disk.data is Data.PRESENT:
             then = replace(then, unsynced=view.unsynced, ended_as_removed=view.ended_as_removed)
+            then = replace(then, known_at=view.known_at or then.known_at)
         if isinstance(o.process, Running) and view.my_volume:
             then = replace(then, volume=view.my_volume)
         if view.serving and view.disk.data is Data.PRESENT:

@@ -503,7 +503,8 @@ class Stamp(Struct, frozen=True):
     `unsynced` is what etcd said when the disk failed to keep what it wrote: it may read well and be gone after a power
     cut. `etcd` is the earliest version among the members when this data set served last: etcd keeps its data in the
     form of that one. `voters` is how many there were then; 0 where that is not known. `ended_as_removed` is what etcd
-    has done since: it may do so before its database tells of the removal.
+    has done since: it may do so before its database tells of the removal. `known_at` are the peer URLs of its member,
+    as an agent knew them last: one that finds etcd running cannot read the database.
     """
 
     name: str
@@ -526,6 +527,7 @@ class Stamp(Struct, frozen=True):
     etcd: str = ""
     voters: int = 0
     ended_as_removed: bool = False
+    known_at: tuple[str, ...] = ()
     version: int = 1
 
     @property

@@ -1300,10 +1300,14 @@ class View:
 
     @property
     def known_at(self) -> tuple[str, ...]:
-        """The peer URLs of my member, as etcd lists them, or last applied them on my disk; none where unknown."""
+        """The peer URLs of my member, as etcd lists them, or last applied them on my disk, or as my stamp has them
+        while that is not read; none where unknown."""
         if self.my_member is not None:
             return self.my_member.peer_urls
-        return self.disk.peer_urls.get(self.my_id, ()) if self.disk is not None else ()
+        if self.disk is None or not self.my_id:
+            return ()
+        noted = self.disk.stamp.known_at if isinstance(self.o.process, Running) else ()
+        return self.disk.peer_urls.get(self.my_id, noted)
 
     @cached_property
     def guest(self) -> str:

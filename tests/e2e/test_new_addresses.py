@@ -55,6 +55,33 @@ def test_etcds_that_stand_still_after_a_move_are_no_reason_for_a_recovery(new_fl
     assert len(fleet.founded()) == 1
 
 
+def test_agents_that_begin_beside_such_etcds_know_of_a_move_on_no_record(new_fleet: Callable[..., Fleet]) -> None:
+    fleet = new_fleet("ab")
+    fleet.start()
+    fleet.healthy(60)
+    (moved,) = fleet.followers()
+    fleet.lose_store()
+    power_off([moved])
+    fleet.readdress(moved.name)
+    moved.revive()
+    eventually(lambda: moved.status().get("known_at") == [moved.url(2380)], 60, "etcd is told", explain=fleet.picture)
+
+    paused = [(node, node.pause_etcd()) for node in fleet.nodes.values()]
+    for node, _ in paused:
+        node.kill_agent(stay_down=True)
+    fleet.find_store()
+    for node, _ in paused:
+        node.revive()
+    eventually(lambda: "tells me nothing" in str(moved.status().get("alarms")), 60, "it is told", explain=fleet.picture)
+    said = [node.because for node, _ in paused]
+    for node, pid in paused:
+        node.resume_etcd(pid)
+
+    assert all("nobody is missing" in because for because in said), said
+    fleet.healthy(60)
+    assert len(fleet.founded()) == 1
+
+
 def test_two_members_that_come_back_at_each_others_address_stay_members_row41(trio: Fleet) -> None:
     ids, (one, other) = trio.ids(), trio.followers()
     trio.ledger.flowing()

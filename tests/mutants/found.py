@@ -3204,4 +3204,18 @@ FOUND = (
         "tests/core/test_long_elections.py::"
         "test_without_a_quorum_an_etcd_is_ended_only_once_it_is_suspended_and_has_long_served_nothing",
     ),
+    mutant(
+        "found: a new agent goes by the address on record",
+        "eco/core/view.py",
+        "peer_urls.get(self.my_id, noted)",
+        "peer_urls.get(self.my_id, ())",
+        "tests/sim/test_traces_of_recoveries.py::test_a_move_that_is_on_no_record_is_no_reason_to_freeze_for_agents_that_begin_while_no_etcd_answers",
+    ),
+    mutant(
+        "found: a new agent goes by an address that was noted only while etcd served",
+        "eco/agent/chores.py",
+        "known_at=view.known_at or then.known_at",
+        "known_at=view.known_at if view.serving else then.known_at",
+        "tests/sim/test_traces_of_recoveries.py::test_who_is_back_where_the_records_have_it_and_etcd_does_not_is_out_of_reach_for_a_new_agent",
+    ),
 )

@@ -439,6 +439,61 @@ def test_survivors_that_have_moved_recover_although_the_others_are_lost() -> Non
     assert generations(told("abcde", story)) == [1, 2]
 
 
+def test_a_move_that_is_on_no_record_is_no_reason_to_freeze_for_agents_that_begin_while_no_etcd_answers() -> None:
+    """The database of an etcd that runs is not read, and the charter has b where it was."""
+
+    async def story(stage: Stage) -> None:
+        stage.store.down = "503"
+        stage.machines["b"].move("b.moved")
+        await stage.for_seconds(60)
+        etcds = [machine.process for machine in stage.machines.values()]
+        assert all(etcd is not None and serving(stage).at_home(etcd) for etcd in etcds)
+
+        stage.network.delay = (1.0, 1.2)
+        for machine in stage.machines.values():
+            machine.kill_agent()
+            machine.start_agent()
+        await stage.for_seconds(5)
+        stage.store.recover()
+        await stage.for_seconds(LONG)
+
+        assert all(m.process is etcd for m, etcd in zip(stage.machines.values(), etcds, strict=True)), stage.scene()
+        stage.network.hasten()
+        await stage.until(healthy("ab"), WELL, "both serve")
+
+    assert generations(told("ab", story)) == [1]
+
+
+@pytest.mark.parametrize("noted", [True, False])
+def test_who_is_back_where_the_records_have_it_and_etcd_does_not_is_out_of_reach_for_a_new_agent(
+    *, noted: bool
+) -> None:
+    """Both have moved without a record, and come back. A stamp that has missed the move learns of it from the data."""
+
+    async def story(stage: Stage) -> None:
+        stage.store.down = "503"
+        homes = {name: (machine.address, machine.volume.stamp) for name, machine in stage.machines.items()}
+        for name, machine in stage.machines.items():
+            machine.move(f"{name}.moved")
+            await stage.for_seconds(60)
+
+        stage.network.delay = (1.0, 1.2)
+        for name, machine in stage.machines.items():
+            address, stamp = homes[name]
+            machine.move(address)
+            machine.volume.stamp = machine.volume.stamp if noted else stamp
+        await stage.until(lambda _: all(m.process for m in stage.machines.values()), WELL, "started", every=INSTANT)
+        for machine in stage.machines.values():
+            machine.kill_agent()
+        stage.store.recover()
+        await stage.until(lambda _: all(frozen(m)(stage) for m in stage.machines.values()), LONG, "frozen")
+
+        stage.network.hasten()
+        await stage.until(healthy("ab"), WELL, "recovered")
+
+    assert generations(told("ab", story)) == [1, 2]
+
+
 def test_who_has_missed_that_another_is_at_home_again_does_not_stay_frozen_for_it() -> None:
     """b has told etcd its new address, and a froze before it had applied that: b sees no reason to freeze."""
 
