@@ -398,6 +398,7 @@ def slow_network(chaos: Chaos, machine: Machine, dice: random.Random, lasts: flo
     chaos.stage.network.delay = (0.05, dice.choice((0.2, 0.5, 1.2)))
     chaos.disturb_all("the network is slow")
     chaos.later(lasts, chaos.stage.network.hasten)
+    chaos.later(lasts, partial(chaos.disturb_all, "the network is fast again"))
 
 
 def etcd_alone(chaos: Chaos, machine: Machine, dice: random.Random, lasts: float) -> None:

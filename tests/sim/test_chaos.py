@@ -60,6 +60,15 @@ def test_a_burst_of_faults_is_over_sooner(seed: int) -> None:
     assert play(bursts.drawn(seed)).seconds < LENGTH
 
 
+def test_an_agent_is_not_judged_by_a_network_that_was_still_slow_when_it_looked() -> None:
+    """On a person's order it freezes, in the second in which its etcd could be read again."""
+    struck = ((20.0, "slow_network", 184138330), (35.0, "wipe", 464277258), (35.0, "move", 447108028))
+    faults = (*(Fault(*each, 200.0) for each in struck), Fault(36.0, "corrupt_record", 1016797526, 200.0))
+    habits = (Fault(0.0, "impatient", 588017617, 0.0),)
+
+    assert play(Plan(7702650, "abc", Policy(), faults, 60.0, healing=True, habits=habits, length=0.0)).founded == 3
+
+
 def test_another_seed_gives_another_trace() -> None:
     assert play(drawn(2)).digest != play(drawn(8)).digest
 
