@@ -395,6 +395,9 @@ class Child(Protocol):
     async def stop(self, grace: float) -> None:
         """SIGTERM, wait `grace` seconds, SIGKILL; returns when it is reaped. Idempotent."""
 
+    def resume(self) -> None:
+        """SIGCONT; nothing where etcd does not run."""
+
     def served(self) -> None:
         """Tell it that etcd has served: failures in a row are forgotten."""
 

@@ -36,6 +36,7 @@ from eco.core.steps import (
     RemoveMember,
     Restart,
     Restore,
+    Resume,
     Rewrite,
     SetAside,
     Start,
@@ -128,6 +129,9 @@ class Actor(Struct, frozen=True):
                 await world.child.stop(GRACE)
                 world.care.begin()
                 return "etcd is stopped, and its database is being rewritten"
+            case Resume():
+                world.child.resume()
+                return "etcd goes on"
             case Stop():
                 await world.child.stop(GRACE)
                 return "etcd is stopped"

@@ -207,7 +207,8 @@ class Backups:
         if not receipt and self.world.now() < self._not_before:
             return self._not_before - self.world.now()
         try:
-            outcome = await self._due(view, asked=receipt != "" or self._wanted)
+            asked = receipt != "" or self._wanted
+            outcome = await (self._due(view, asked=asked) if view.serving else self._rescue(view))
         except (Unavailable, Refused, Corrupt) as trouble:
             self._fail(trouble)
             self._receipts.answer(receipt, trouble)
@@ -221,7 +222,8 @@ class Backups:
         return min(max(wait, 0.5), WATCHED) if self.schedule.on else None
 
     def _view(self) -> View | None:
-        """The last look, if this node serves a generation that is registered in this store, and was not told to end."""
+        """The last look, if this node serves a generation that is registered in this store, and was not told to end.
+        One that is wanted needs no quorum."""
         view = self._last
         if (
             view is None
@@ -232,7 +234,8 @@ class Backups:
         ):
             return None
         registered = view.generation > 0 and view.disk is not None and view.disk.stamp.registry_id != ""
-        return view if view.serving and registered and isinstance(view.o.process, Running) else None
+        able = view.serving or (self._wanted and view.mine is not None)
+        return view if able and registered and isinstance(view.o.process, Running) else None
 
     async def _due(self, view: View, *, asked: bool) -> SnapshotOutcome:
         mine = self._owns(view)
@@ -261,6 +264,15 @@ class Backups:
         if self._missed():  # the owner may have ended since the last look
             self.changed()
         return SnapshotOutcome("another node takes it")
+
+    async def _rescue(self, view: View) -> SnapshotOutcome:
+        """Store what an etcd without a quorum has applied. It may lag: no other snapshot is judged by it."""
+        status = _status(view)
+        outcome = await self._save(view, status, "my data was deleted under my etcd, and the quorum is lost")
+        self._wanted = False
+        self.world.care.note(rescued=(status.member_id, status.applied_index))
+        self.changed()
+        return outcome
 
     async def _mind_authentication(self, view: View, *, mine: bool) -> None:
         """Now and then, the owner asks whether it was turned on since the newest snapshot. A yes lasts one turn."""

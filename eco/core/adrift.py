@@ -3,14 +3,18 @@
 Such an etcd serves on from its open files, and holds everything until it ends: within half a minute when it misses its
 directories, which its agent therefore makes again, and else at the next segment of its log. So it is told at once. One
 after the other is taken out of the cluster while the quorum still serves, and comes back as a new member, with all the
-data on its disk. Where the data of a quorum is in question, a snapshot is taken as well.
+data on its disk. Where the data of a quorum is in question, a snapshot is taken as well. Where the quorum is lost
+for good first, there is no data to freeze: what that etcd has applied is stored as a snapshot, and then it is ended.
 """
 
 from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from eco.core.decision import Situation
+from eco.core.model import Data, Running
 from eco.core.quorum import has_quorum
+from eco.core.steps import Stop
 
 if TYPE_CHECKING:
     from eco.core.decision import Memory
@@ -29,7 +33,10 @@ def next_to_go(view: View) -> Id:
 
 
 def unsaved(view: View, memory: Memory) -> bool:
-    """Whether I am to take a snapshot now: the voters with data on a disk are no quorum, and I am the first without."""
+    """Whether I am to take a snapshot now: the voters with data on a disk are no quorum, and I am the first without;
+    or a recovery awaits my etcd."""
+    if stranded(view, memory.situation):
+        return view.mine is not None and view.o.upkeep.saves and not _rescued(view)
     mine, saved, since = _adrift(view), view.o.upkeep.saved, memory.adrift_since
     if not mine or mine[0].id != view.my_id or since is None or not view.o.upkeep.saves:
         return False
@@ -38,8 +45,32 @@ def unsaved(view: View, memory: Memory) -> bool:
     return not has_quorum([member.id for member in view.voters], safe) and (saved is None or saved < since)
 
 
-def alarms(view: View) -> tuple[str, ...]:
+def stranded(view: View, situation: Situation | None) -> str:
+    """Why a recovery awaits such an etcd, and what a person can do; "" where it does not."""
+    process, deleted = view.o.process, view.disk is not None and view.disk.data is Data.ABSENT
+    if situation is not Situation.RESEEDING or not isinstance(process, Running) or not deleted:
+        return ""
+    held = (
+        f"my etcd (process {process.pid}) holds its data in open files alone, and is ended once they are in a snapshot"
+    )
+    return f"{held}; if none can be taken, put its files back, or run `etcdctl snapshot save` and end it"
+
+
+def end(view: View) -> Stop | None:
+    """The step of a node whose etcd a recovery awaits, once nothing is lost with it."""
+    if stranded(view, Situation.RESEEDING) and _rescued(view):
+        return Stop("my data was deleted under my etcd, and all that it has applied is in a snapshot: stop it")
+    return None
+
+
+def _rescued(view: View) -> bool:
+    return view.mine is not None and view.o.upkeep.rescued == (view.mine.mine.member_id, view.mine.mine.applied_index)
+
+
+def alarms(view: View, memory: Memory) -> tuple[str, ...]:
     """What a person should know of it."""
+    if awaited := stranded(view, memory.situation):
+        return (awaited,)
     if not view.adrift:
         return ()
     then = "its member is replaced" if len(view.voters) > 1 else "add a member, which gets all of it"

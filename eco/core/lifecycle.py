@@ -11,7 +11,7 @@ from ipaddress import IPv6Address
 
 from msgspec import Struct
 
-from eco.core import apart, membership, renewal, reseeding, seeding, setback, situation, stopping, upkeep
+from eco.core import adrift, apart, membership, renewal, reseeding, seeding, setback, situation, stopping, upkeep
 from eco.core.claims import leaderless
 from eco.core.decision import Memory, Situation
 from eco.core.model import Data, Exit, Id, Member, Report, Running, Stamp, Stopped
@@ -33,6 +33,7 @@ from eco.core.steps import (
     RemoveMember,
     Restart,
     Restore,
+    Resume,
     Rewrite,
     SetAside,
     Start,
@@ -236,8 +237,8 @@ def _away(report: Report) -> bool:
 def _restart(view: View, memory: Memory, policy: Policy, because: str) -> Step:
     if view.removed:
         return membership.rejoin(view, memory)
-    if heir := upkeep.hand_over(view, memory, policy):
-        return heir
+    if first := upkeep.hand_over(view, memory, policy) or _suspended(view, memory, policy):
+        return first
     since, process = memory.idle_since, view.o.process
     patience = policy.restart_patience * 2 ** max(0, len(memory.starts) - 1)
     booted = isinstance(process, Running) and view.o.now - process.since >= patience
@@ -291,20 +292,18 @@ def _wait(view: View, memory: Memory, policy: Policy, because: str) -> Step:
     return mine or reseeding.ahead(view, memory, policy) or Hold(because)
 
 
-def _suspended(view: View, memory: Memory, policy: Policy) -> Stop | None:
-    """An etcd that only tells nothing may be in a quorum that no agent sees; one that a signal has stopped is in none.
-    It is not restarted at once: whether its data may still serve is asked as before any start."""
+def _suspended(view: View, memory: Memory, policy: Policy) -> Resume | None:
+    """Not a restart: its data may have been deleted or exchanged meanwhile, and lie in its open files alone."""
     process, since = view.o.process, memory.unserved_since
-    if not isinstance(process, Running) or not process.suspended or since is None:
-        return None
-    startable = view.disk is not None and view.disk.data is Data.PRESENT and not view.leap
-    if not startable or view.o.now - since < policy.restart_patience:
-        return None
-    return Stop("no quorum serves, and my etcd was suspended by a signal: end it, to start it anew")
+    long = since is not None and view.o.now - since >= policy.restart_patience
+    if isinstance(process, Running) and process.suspended and long:
+        return Resume("my etcd was suspended by a signal, and has long served nothing: let it go on")
+    return None
 
 
 def _reseeding(view: View, memory: Memory, policy: Policy, because: str) -> Step:
     mine = reseeding.tidy(view) or _renewed(view, policy) or reseeding.freeze(view, because)
+    mine = mine or _suspended(view, memory, policy) or adrift.end(view)
     owed = mine or reseeding.outlived(view, memory) or reseeding.lend(view, memory)
     return owed or reseeding.claim(view, memory, policy)
 
@@ -416,8 +415,8 @@ TABLE: tuple[Row, ...] = (
         Situation.DEGRADED,
         situation.degraded,
         _restart,
-        "is restarted after a while; its data is kept; a leader with a slow disk hands over",
-        (MoveLeader, Restart, UpdatePeerUrl, Stop),
+        "is restarted after a while, or resumed; its data is kept; a leader with a slow disk hands over",
+        (MoveLeader, Resume, Restart, UpdatePeerUrl, Stop),
         "a serving peer",
     ),
     Row(Situation.DORMANT, situation.dormant, _start, "starts etcd on its data", (Start,), "data directory"),
@@ -441,8 +440,9 @@ TABLE: tuple[Row, ...] = (
         Situation.RESEEDING,
         situation.reseeding,
         _reseeding,
-        "freezes its data; without any, founds the next generation from a snapshot where nothing reaches further",
-        (Release, SetAside, Freeze, Burn, Lend, Restore, Found),
+        "freezes its data, or saves and ends an etcd under which that was deleted; without any, founds the next "
+        "generation from a snapshot where nothing reaches further",
+        (Release, SetAside, Resume, Stop, Freeze, Burn, Lend, Restore, Found),
         "registry, peers, provider",
     ),
     Row(
@@ -473,9 +473,9 @@ TABLE: tuple[Row, ...] = (
         Situation.WAITING_FOR_QUORUM,
         situation.waiting_for_quorum,
         _wait,
-        "holds, and names who is awaited; ends an etcd that was suspended; where every disk is lost, makes the best "
+        "holds, and names who is awaited; lets a suspended etcd go on; where every disk is lost, makes the best "
         "snapshot ready meanwhile",
-        (MoveLeader, Release, SetAside, Adopt, Stop, Restore),
+        (MoveLeader, Release, SetAside, Adopt, Resume, Restore),
         "nothing",
     ),
 )

@@ -780,7 +780,8 @@ class Upkeep(Struct, frozen=True):
     `sync` is how many seconds etcd lately took to have its log on the disk, None where nobody can say. `compared` are
     the last two comparisons of the members' data, made by the leader's agent one right after the other. `saved` is
     when the newest snapshot was last known to hold everything, on the observation's clock; `saves`: there are any;
-    `saving`: this node is taking one.
+    `saving`: this node is taking one. `rescued` is the member, and the applied index, of which it has last stored one
+    without a quorum.
     `passed` is a snapshot that goes further than the very cluster that it was taken of, by its index or its term.
     `tail` is the longest that the cluster was found to lack, by its log.
     `contested`: somebody else counts in the registry as the leader's agent, while I am that. `suspects` are the members
@@ -797,6 +798,7 @@ class Upkeep(Struct, frozen=True):
     saves: bool = False
     saving: bool = False
     saved: float | None = None
+    rescued: tuple[Id, int] | None = None
     passed: Snapshot | None = None
     tail: Tail | None = None
     contested: bool = False

@@ -117,6 +117,12 @@ class Rewrite(Struct, frozen=True):
     because: str
 
 
+class Resume(Struct, frozen=True):
+    """Let an etcd go on that a signal has suspended."""
+
+    because: str
+
+
 class Stop(Struct, frozen=True):
     """Stop etcd. `then_exit` ends the agent afterwards, `final` after a snapshot of what then lies on the disk."""
 
@@ -232,6 +238,7 @@ Step: TypeAlias = (
     | Start
     | Restart
     | Rewrite
+    | Resume
     | Stop
     | SetAside
     | AddSelf

@@ -86,7 +86,7 @@ def alarms(view: View, memory: Memory, policy: Policy) -> tuple[str, ...]:
     told += [
         *renewal.alarms(view),
         *agreement.alarms(view),
-        *adrift.alarms(view),
+        *adrift.alarms(view, memory),
         *apart.alarms(view, memory),
         *membership.alarms(view, memory, policy),
     ]

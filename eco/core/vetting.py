@@ -32,6 +32,7 @@ from eco.core.steps import (
     RemoveMember,
     Restart,
     Restore,
+    Resume,
     Rewrite,
     SetAside,
     Start,
@@ -52,7 +53,7 @@ if TYPE_CHECKING:
 def vet(step: Step, view: View, memory: Memory, policy: Policy) -> str:  # noqa: C901, PLR0912 - one case a step
     """Why this step must not be taken now, naming the rule; "" when nothing forbids it."""
     match step:
-        case Hold():
+        case Hold() | Resume():
             return ""
         case Found(restored=True):
             return proof.founding(step, view, memory, policy)

@@ -176,6 +176,10 @@ class EtcdProcess:
                 return
         raise Unavailable("etcd was killed and is still there: it waits for its disk, perhaps")
 
+    def resume(self) -> None:
+        """SIGCONT; nothing where etcd does not run."""
+        self._signal(signal.SIGCONT)
+
     def close(self) -> None:
         """Let go of etcd, which runs on; another agent may adopt it. Idempotent; nothing else is called after it."""
         self._unwatch()

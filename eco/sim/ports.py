@@ -432,6 +432,9 @@ class Child:
         if self._machine.process is process:
             self._stage.end_process(process, Exit.ASKED, "")
 
+    def resume(self) -> None:
+        """As `Child.resume`: on the stage no etcd stands still without its agent."""
+
     def ended(self, exit_: Exit, words: str) -> None:
         """The machine's etcd has ended."""
         exit_ = Exit.ASKED if self._asked else exit_

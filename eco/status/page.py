@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING, Any
 from msgspec import Struct, field
 from msgspec.structs import replace
 
+from eco.core.adrift import stranded
 from eco.core.agreement import disputed
 from eco.core.apart import count
 from eco.core.decision import Situation
@@ -290,7 +291,7 @@ def _report(o: Observation, d: Decision, holding: Holding, *, volume: str, waiti
         side_incarnation=side.incarnation if side else "",
         forfeited=side is not None and side.forfeited,
         discarded=stamp.discarded if stamp else (),
-        unable=work.failed or ("" if work.busy and work.is_lending else _blind(o)),
+        unable=work.failed or stranded(view, d.situation) or ("" if work.busy and work.is_lending else _blind(o)),
         condemned=_condemned(o, work),
         aside=offer.aside if offer else (),
         rosters=stamp.rosters if stamp else (),

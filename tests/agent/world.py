@@ -346,6 +346,9 @@ class Child:
         self.begin(*((log.member_id, log.cluster_id) if log else self._first(argv)))
         self._site.settle()
 
+    def resume(self) -> None:
+        self._site.effects.append("child.resume")
+
     async def stop(self, grace: float) -> None:
         self._site.effects.append("child.stop")
         self.graces.append(grace)

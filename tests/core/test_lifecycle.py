@@ -42,7 +42,7 @@ from tests.core.aftermath import (
     swapped,
     unborn_again,
 )
-from tests.core.test_long_elections import suspended
+from tests.core.test_long_elections import stranded, suspended
 from tests.core.test_shut_out import unregistered
 from tests.core.test_upkeep import hanging
 from tests.core.worlds import (
@@ -256,7 +256,8 @@ def test_every_step_of_the_table_is_taken_in_some_world() -> None:
     orders = (ordered(bystander()), ordered(bereft()), ordered(bereft(), accept_data_loss=True))
     taken |= {(outlived.situation, type(outlived.step)) for outlived in (tick(seen, o, POLICY) for o in orders)}
     taken |= {settled(replace(ordered(broken()), mine=Unknown(SHUT_OUT))), settled(unregistered())}
-    taken.add(settled(suspended()))
+    taken |= {settled(replace(o, process=suspended().process)) for o in (suspended(), stranded(), observation(idle))}
+    taken.add(settled(stranded(("ma", 50))))
     assert declared <= taken
 
 

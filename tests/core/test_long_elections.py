@@ -6,9 +6,9 @@ import pytest
 from msgspec.structs import replace
 
 from eco.core.decision import Memory, Situation
-from eco.core.model import Cluster, Data, Holding, Member, MemberStatus, Observation, Running, Stopped
+from eco.core.model import Cluster, Data, Holding, Member, MemberStatus, Observation, Running, Stopped, Upkeep
 from eco.core.sight import Known
-from eco.core.steps import Hold, Stop
+from eco.core.steps import Hold, Resume, Stop
 from eco.core.survivors import forgetful
 from eco.core.tick import tick
 from eco.core.view import View
@@ -39,19 +39,34 @@ def suspended() -> Observation:
     return scene(mine(), peers, process=replace(RUNNING, suspended=True))
 
 
-def test_without_a_quorum_an_etcd_is_ended_only_once_it_is_suspended_and_has_long_served_nothing() -> None:
+def stranded(rescued: tuple[str, int] | None = None) -> Observation:
+    """My data was deleted under my etcd, which has applied 50 entries, and nobody else has any."""
+    seen = Known(Cluster(MemberStatus("ma", "c1", "", 2, 50, 50, 7, is_learner=False), (), readable=False))
+    peers, upkeep = {name: nothing(name) for name in "bc"}, Upkeep(saves=True, rescued=rescued)
+    return scene(replace(mine(), data=Data.ABSENT), peers, process=RUNNING, mine=seen, upkeep=upkeep)
+
+
+def test_without_a_quorum_a_suspended_etcd_goes_on_once_it_has_long_served_nothing() -> None:
     o = suspended()
     memory, due = tick(Memory(), o, POLICY).memory, o.now + POLICY.restart_patience
 
-    assert isinstance(tick(memory, replace(o, now=due), POLICY).step, Stop)
+    assert isinstance(tick(memory, replace(o, now=due), POLICY).step, Resume)
     assert isinstance(tick(memory, replace(o, now=due - 1), POLICY).step, Hold)
     assert isinstance(tick(memory, replace(o, now=due, process=RUNNING), POLICY).step, Hold)
 
 
-def test_a_suspended_etcd_whose_data_was_deleted_is_not_ended_while_others_may_come_back() -> None:
-    o = replace(suspended(), disk=Known(replace(mine(), data=Data.ABSENT)))
+@pytest.mark.parametrize("rescued", [None, ("ma", 49), ("an earlier member", 50)])
+def test_an_etcd_on_deleted_data_is_ended_for_a_recovery_only_once_all_of_it_is_saved(
+    rescued: tuple[str, int] | None,
+) -> None:
+    memory = settled(stranded(rescued)).memory
+    before, after = (
+        tick(memory, replace(stranded(each), now=memory.since + 1), POLICY) for each in (rescued, ("ma", 50))
+    )
 
-    assert isinstance(settled(o).step, Hold)
+    assert (before.situation, type(before.step), before.memory.unsaved) == (Situation.RESEEDING, Hold, True)
+    assert any("`etcdctl snapshot save` and end it" in told for told in before.alarms)
+    assert (type(after.step), after.memory.unsaved) == (Stop, False)
 
 
 def test_voters_that_are_known_to_be_lost_are_not_said_to_be_awaited() -> None:

@@ -90,6 +90,27 @@ def test_data_deleted_under_every_running_etcd_is_told_and_comes_back_without_a_
     assert trio.ledger.longest_gap(since) < ELECTION
 
 
+def test_the_only_survivor_comes_back_with_all_that_its_etcd_held_of_deleted_data(trio: Fleet) -> None:
+    survivor, behind, other = trio.leader(), *trio.followers()
+    founded = trio.founded()
+    behind.kill_both(stay_down=True)  # nobody is replaced while another is missing
+    trio.ledger.flowing()
+    eventually(lambda: is_between_purges(survivor), PURGE, "its etcd is not about to look")
+    survivor.wipe_member()
+    eventually(lambda: "deleted under" in str(survivor.status()["alarms"]), NOTICED, "it tells of it")
+    trio.ledger.flowing()
+
+    other.kill_both(stay_down=True)
+    for node in (behind, other):
+        node.wipe()
+        node.revive()
+
+    trio.healthy(within=2 * STRENGTH)
+    trio.ledger.flowing()
+    assert trio.founded() != founded
+    assert trio.judge() == (), "it led, and so had applied all that was acknowledged"
+
+
 def damage(file: Path, offset: int, length: int) -> None:
     """Invert some bytes in place."""
     with file.open("r+b") as raw:

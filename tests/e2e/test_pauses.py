@@ -6,7 +6,6 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from eco.agent.claiming import GRACE
 from eco.core.policy import Policy
 from tests.e2e.harness import UNHEALTHY_TTL
 from tests.e2e.patience import throughout
@@ -36,16 +35,16 @@ def test_a_paused_leader_is_succeeded_and_comes_back_as_a_follower_row6(trio: Fl
 
 
 @pytest.mark.long
-def test_paused_etcds_that_the_quorum_needs_are_started_anew_row6(trio: Fleet) -> None:
+def test_paused_etcds_that_the_quorum_needs_go_on_row6(trio: Fleet) -> None:
     ids = trio.ids()
     trio.ledger.flowing()
 
     paused = [trio[name].pause_etcd() for name in "ab"]
 
-    trio.healthy(within=Policy().restart_patience + GRACE + 30)
+    trio.healthy(within=Policy().restart_patience + 30)
     trio.ledger.flowing()
     assert trio.ids() == ids
-    assert not any(map(is_alive, paused))
+    assert [trio[name].etcd_pid() for name in "ab"] == paused
 
 
 def leads(fleet: Fleet) -> Node:

@@ -269,14 +269,23 @@ async def test_a_process_that_is_stopped_by_a_signal_can_still_be_ended(node: No
     child = node.child()
     pid = await node.start(child)
     await node.serving()
-    assert not running(child).suspended
     os.kill(pid, signal.SIGSTOP)
-    await wait_until(lambda: running(child).suspended or sys.platform != "linux", 5, "it is seen to be suspended")
 
     await child.stop(0.2)
 
     assert stopped(child).exit is Exit.ASKED
     assert not is_there(pid)
+
+
+async def test_a_suspended_process_is_told_and_goes_on(node: Node) -> None:
+    child = node.child()
+    os.kill(await node.start(child), signal.SIGSTOP)
+    await wait_until(lambda: running(child).suspended or sys.platform != "linux", 5, "it is seen to be suspended")
+
+    child.resume()
+
+    await node.serving()
+    assert not running(child).suspended
 
 
 async def test_a_second_stop_without_patience_ends_the_wait_of_the_first(node: Node) -> None:

@@ -3197,12 +3197,11 @@ FOUND = (
         "tests/core/test_news.py::test_a_removed_voter_whose_volume_is_late_has_not_left_while_no_quorum_serves",
     ),
     mutant(
-        "found: an etcd that only tells nothing is ended like a suspended one",
-        "eco/core/lifecycle.py",
-        " or not process.suspended or ",
-        " or ",
-        "tests/core/test_long_elections.py::"
-        "test_without_a_quorum_an_etcd_is_ended_only_once_it_is_suspended_and_has_long_served_nothing",
+        "found: an etcd on deleted data is ended before it is saved",
+        "eco/core/adrift.py",
+        "Situation.RESEEDING) and _rescued(view):",
+        "Situation.RESEEDING):",
+        "tests/core/test_long_elections.py::test_an_etcd_on_deleted_data_is_ended_for_a_recovery_only_once_all_of_it_is_saved",
     ),
     mutant(
         "found: a new agent goes by the address on record",

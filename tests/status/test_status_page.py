@@ -144,6 +144,13 @@ def test_a_pledge_does_not_freeze_a_node_whose_etcd_runs() -> None:
     assert (page.report.frozen, page.pledge) == (0, 4)
 
 
+def test_a_survivor_whose_etcd_runs_on_deleted_data_is_in_the_way_of_a_recovery() -> None:
+    o = recovering(process=Running(7, 0.0), disk=Known(Disk(STAMP, Data.ABSENT)))
+
+    assert "in open files alone" in page_of(o, replace(decision(), situation=Situation.RESEEDING)).report.unable
+    assert page_of(o).report.unable == ""
+
+
 def test_who_cannot_make_it_ready_says_why() -> None:
     page = page_of(recovering(work=Work(4, "member", failed="the disk is full")))
 
