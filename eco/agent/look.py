@@ -265,7 +265,8 @@ class Looker:
         orders = registry.value.orders if isinstance(registry, Known) else ()
         listed = {(instance.name, instance.presence) for instance in self.known}
         others = {(r.incarnation, r.holding, r.saving, r.lent) for r in reports}
-        return self.world.care.facts.saving, others, listed, orders
+        mine = self.world.care.facts
+        return mine.saving, mine.rescued, others, listed, orders
 
     async def _list(self) -> tuple[float, Sight[ArchiveView]]:
         answer = await _sight(LISTING, self.world.archive.look)

@@ -513,6 +513,16 @@ async def test_a_listing_ends_when_a_peer_is_back_that_may_have_left_a_last_snap
     assert (await a.look()).archive == Known(ArchiveView((SNAPSHOT,)))
 
 
+async def test_a_listing_ends_when_my_own_etcd_was_saved_between_two_looks(site: Site) -> None:
+    (a,) = site.add("a")
+    assert (await a.look()).archive == Known(ArchiveView())
+
+    site.snapshots.append(SNAPSHOT)
+    a.world.care.note(rescued=("ma", 50))
+
+    assert (await a.look()).archive == Known(ArchiveView((SNAPSHOT,)))
+
+
 async def test_a_listing_ends_when_the_cluster_serves_which_takes_snapshots(site: Site) -> None:
     await site.alive("a")
     (a,) = site.nodes.values()
