@@ -433,7 +433,7 @@ class DataDirectory(Protocol):
         asked every second. Raises `Unavailable`."""
 
     def moor(self) -> None:
-        """Make etcd's directories again under an etcd that serves: it ends itself when it cannot list them."""
+        """Make etcd's directories again under an etcd that runs: it ends itself when it cannot list them."""
 
     def place(self, place: str) -> Path:
         """Where the data set of this place (`eco.core.model.DataSet.place`) has its `member/` directory."""

@@ -18,6 +18,7 @@ from msgspec.structs import replace
 
 from eco.agent.journal import gist
 from eco.agent.telling import Telling
+from eco.core.adrift import unmoored
 from eco.core.claims import leaderless
 from eco.core.model import Beat, Data, Observation, Running
 from eco.core.news import news
@@ -195,7 +196,7 @@ class Records:
     def keep(self, o: Observation, tasks: asyncio.TaskGroup, memory: Memory) -> None:
         """Write what is due on the facts of `o`, in the background, and tell the provider."""
         view = view_of(o)
-        if view.adrift:
+        if unmoored(view):
             with suppress(Unavailable):
                 self.world.data.moor()
         self._remember(o)

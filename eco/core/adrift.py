@@ -22,6 +22,13 @@ if TYPE_CHECKING:
     from eco.core.view import View
 
 
+def unmoored(view: View) -> bool:
+    """Whether my etcd may miss its directories, with a quorum or without. One that does not answer may not have made
+    them yet; but one that is suspended looks for them as soon as it goes on."""
+    process, deleted = view.o.process, view.disk is not None and view.disk.data is Data.ABSENT
+    return view.adrift or (deleted and isinstance(process, Running) and (view.mine is not None or process.suspended))
+
+
 def next_to_go(view: View) -> Id:
     """The member that is replaced next, the leader's last; "" while another is missing, or is only coming."""
     whole = view.group is not None and len(view.voters) >= view.group.desired and not view.learners

@@ -422,6 +422,26 @@ async def test_data_that_is_deleted_under_a_running_etcd_wakes_the_loop(site: Si
         await wait_until(lambda: len(wakes) == 1, SOON, "it is noticed")
 
 
+@pytest.mark.parametrize(("answers", "suspended"), [(True, False), (False, True), (False, False)])
+async def test_without_a_quorum_the_directories_are_made_again_for_any_etcd_but_one_that_may_be_starting(
+    site: Site, *, answers: bool, suspended: bool
+) -> None:
+    """It ends when it misses them, and one that was suspended looks for them as soon as it goes on."""
+    await site.alive("abc")
+    a, *others = site.nodes.values()
+    for other in others:
+        other.child.end(Exit.CRASHED)
+    shutil.rmtree(a.directory / "member")
+    o = await a.look()
+    assert View(o).mine is not None
+    assert not View(o).serving
+    o = replace(o, process=replace(o.process, suspended=suspended), mine=o.mine if answers else Unknown("silent"))
+
+    await write(a, records_of(a), o)
+
+    assert (a.directory / "member" / "wal").is_dir() == (answers or suspended)
+
+
 async def test_an_etcd_that_does_not_run_has_no_pulse(site: Site) -> None:
     await site.alive("a")
     (a,) = site.nodes.values()
