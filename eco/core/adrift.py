@@ -23,10 +23,12 @@ if TYPE_CHECKING:
 
 
 def unmoored(view: View) -> bool:
-    """Whether my etcd may miss its directories, with a quorum or without. One that does not answer may not have made
-    them yet; but one that is suspended looks for them as soon as it goes on."""
-    process, deleted = view.o.process, view.disk is not None and view.disk.data is Data.ABSENT
-    return view.adrift or (deleted and isinstance(process, Running) and (view.mine is not None or process.suspended))
+    """Whether my etcd may miss its directories, and has to be kept from ending over that. Without a quorum only if it
+    can be saved: a recovery would await it for ever. One that does not answer may not have made them yet; but one that
+    is suspended looks for them as soon as it goes on."""
+    process, disk = view.o.process, view.disk
+    savable = disk is not None and disk.data is Data.ABSENT and disk.stamp.registry_id != "" and view.o.upkeep.saves
+    return view.adrift or (savable and isinstance(process, Running) and (view.mine is not None or process.suspended))
 
 
 def next_to_go(view: View) -> Id:

@@ -422,9 +422,10 @@ async def test_data_that_is_deleted_under_a_running_etcd_wakes_the_loop(site: Si
         await wait_until(lambda: len(wakes) == 1, SOON, "it is noticed")
 
 
+@pytest.mark.parametrize("saves", [True, False])
 @pytest.mark.parametrize(("answers", "suspended"), [(True, False), (False, True), (False, False)])
-async def test_without_a_quorum_the_directories_are_made_again_for_any_etcd_but_one_that_may_be_starting(
-    site: Site, *, answers: bool, suspended: bool
+async def test_without_a_quorum_the_directories_are_made_again_for_an_etcd_that_has_started_and_can_be_saved(
+    site: Site, *, answers: bool, suspended: bool, saves: bool
 ) -> None:
     """It ends when it misses them, and one that was suspended looks for them as soon as it goes on."""
     await site.alive("abc")
@@ -432,6 +433,7 @@ async def test_without_a_quorum_the_directories_are_made_again_for_any_etcd_but_
     for other in others:
         other.child.end(Exit.CRASHED)
     shutil.rmtree(a.directory / "member")
+    a.world.care.note(saves=saves)
     o = await a.look()
     assert View(o).mine is not None
     assert not View(o).serving
@@ -439,7 +441,7 @@ async def test_without_a_quorum_the_directories_are_made_again_for_any_etcd_but_
 
     await write(a, records_of(a), o)
 
-    assert (a.directory / "member" / "wal").is_dir() == (answers or suspended)
+    assert (a.directory / "member" / "wal").is_dir() == (saves and (answers or suspended))
 
 
 async def test_an_etcd_that_does_not_run_has_no_pulse(site: Site) -> None:
