@@ -4,7 +4,8 @@ Such an etcd serves on from its open files, and holds everything until it ends: 
 directories, which its agent therefore makes again, and else at the next segment of its log. So it is told at once. One
 after the other is taken out of the cluster while the quorum still serves, and comes back as a new member, with all the
 data on its disk. Where the data of a quorum is in question, a snapshot is taken as well. Where the quorum is lost
-for good first, there is no data to freeze: what that etcd has applied is stored as a snapshot, and then it is ended.
+first, what that etcd has applied is stored as a snapshot, and only then is it ended: for a stop, or for a recovery,
+which finds no data to freeze.
 """
 
 from __future__ import annotations
@@ -26,9 +27,15 @@ def unmoored(view: View) -> bool:
     """Whether my etcd may miss its directories, and has to be kept from ending over that. Without a quorum only if it
     can be saved: a recovery would await it for ever. One that does not answer may not have made them yet; but one that
     is suspended looks for them as soon as it goes on."""
-    process, disk = view.o.process, view.disk
-    savable = disk is not None and disk.data is Data.ABSENT and disk.stamp.registry_id != "" and view.o.upkeep.saves
-    return view.adrift or (savable and isinstance(process, Running) and (view.mine is not None or process.suspended))
+    suspended = isinstance(view.o.process, Running) and view.o.process.suspended
+    return view.adrift or (savable(view) and (view.mine is not None or suspended))
+
+
+def savable(view: View) -> bool:
+    """Whether my etcd runs without its data in its place, and a snapshot of it could be stored under its generation."""
+    disk = view.disk
+    deleted = disk is not None and disk.data is Data.ABSENT and disk.stamp.registry_id != ""
+    return deleted and isinstance(view.o.process, Running) and view.o.upkeep.saves
 
 
 def next_to_go(view: View) -> Id:
@@ -43,9 +50,9 @@ def next_to_go(view: View) -> Id:
 
 def unsaved(view: View, memory: Memory) -> bool:
     """Whether I am to take a snapshot now: the voters with data on a disk are no quorum, and I am the first without;
-    or a recovery awaits my etcd."""
-    if stranded(view, memory.situation):
-        return view.mine is not None and view.o.upkeep.saves and not _rescued(view)
+    or no quorum serves. One that is under way outlasts a look at which etcd does not answer."""
+    if savable(view) and not view.quorum_seen and not view.covered:
+        return not _rescued(view) if view.mine is not None else view.o.upkeep.saving
     mine, saved, since = _adrift(view), view.o.upkeep.saved, memory.adrift_since
     if not mine or mine[0].id != view.my_id or since is None or not view.o.upkeep.saves:
         return False
@@ -62,7 +69,7 @@ def stranded(view: View, situation: Situation | None) -> str:
     held = (
         f"my etcd (process {process.pid}) holds its data in open files alone, and is ended once they are in a snapshot"
     )
-    return f"{held}; if none can be taken, put its files back, or run `etcdctl snapshot save` and end it"
+    return f"{held}; if none can be taken, put its files back, or keep a copy and end it (docs/recovery.md)"
 
 
 def end(view: View) -> Stop | None:

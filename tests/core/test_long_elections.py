@@ -6,8 +6,8 @@ import pytest
 from msgspec.structs import replace
 
 from eco.core.decision import Memory, Situation
-from eco.core.model import Cluster, Data, Holding, Member, MemberStatus, Observation, Running, Stopped, Upkeep
-from eco.core.sight import Known
+from eco.core.model import Cluster, Data, Holding, Intent, Member, MemberStatus, Observation, Running, Stopped, Upkeep
+from eco.core.sight import Known, Unknown
 from eco.core.steps import Hold, Resume, Stop
 from eco.core.survivors import forgetful
 from eco.core.tick import tick
@@ -65,8 +65,29 @@ def test_an_etcd_on_deleted_data_is_ended_for_a_recovery_only_once_all_of_it_is_
     )
 
     assert (before.situation, type(before.step), before.memory.unsaved) == (Situation.RESEEDING, Hold, True)
-    assert any("`etcdctl snapshot save` and end it" in told for told in before.alarms)
+    assert any("keep a copy and end it" in told for told in before.alarms)
     assert (type(after.step), after.memory.unsaved) == (Stop, False)
+
+
+def test_an_etcd_on_deleted_data_is_saved_as_soon_as_no_quorum_serves() -> None:
+    o = replace(stranded(), peers=dict.fromkeys("bc", Unknown("silent")))
+
+    decision = tick(Memory(), o, POLICY)
+
+    assert (decision.situation, decision.memory.unsaved) == (Situation.WAITING_FOR_QUORUM, True)
+    assert not tick(Memory(), replace(o, upkeep=Upkeep(saves=False)), POLICY).memory.unsaved
+
+
+def test_a_stop_awaits_that_snapshot_through_a_look_without_an_answer_but_not_for_ever() -> None:
+    def step(o: Observation, waited: float) -> type:
+        memory = settled(o).memory
+        return type(tick(memory, replace(o, intent=Intent(stopping_since=o.now - waited)), POLICY).step)
+
+    slow = replace(stranded(), mine=Unknown("no answer"), upkeep=Upkeep(saves=True, saving=True))
+    limit = POLICY.stop_patience + POLICY.final_patience
+
+    assert [step(o, limit - 1) for o in (stranded(), slow, stranded(("ma", 50)))] == [Hold, Hold, Stop]
+    assert step(stranded(), limit) is Stop
 
 
 def test_voters_that_are_known_to_be_lost_are_not_said_to_be_awaited() -> None:

@@ -3204,6 +3204,13 @@ FOUND = (
         "tests/core/test_long_elections.py::test_an_etcd_on_deleted_data_is_ended_for_a_recovery_only_once_all_of_it_is_saved",
     ),
     mutant(
+        "found: a stop without a quorum ends an etcd on deleted data unsaved",
+        "eco/core/stopping.py",
+        "(view.adrift or savable(view))",
+        "view.adrift",
+        "tests/core/test_long_elections.py::test_a_stop_awaits_that_snapshot_through_a_look_without_an_answer_but_not_for_ever",
+    ),
+    mutant(
         "found: a new agent goes by the address on record",
         "eco/core/view.py",
         "peer_urls.get(self.my_id, noted)",
