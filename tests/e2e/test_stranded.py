@@ -117,6 +117,25 @@ def test_the_last_of_all_that_stop_saves_what_it_alone_has_applied(new_fleet: Ca
     nothing_is_lost(fleet)
 
 
+def test_all_that_are_wiped_and_told_to_stop_in_one_breath_lose_nothing(new_fleet: Callable[..., Fleet]) -> None:
+    fleet = new_fleet(extra=QUICK).born()
+    nodes = list(fleet.nodes.values())
+    fleet.ledger.flowing()
+    eventually(lambda: all(map(is_between_purges, nodes)), PURGE, "no etcd is about to look")
+
+    for node in nodes:
+        node.pause_agent()  # it learns of both at one look
+    for node in nodes:
+        node.wipe()
+        node.terminate()
+    for node in nodes:
+        node.resume_agent()
+    assert [node.ended(120) for node in nodes] == [0, 0, 0]
+    revive(nodes)
+
+    nothing_is_lost(fleet)
+
+
 def test_a_persons_word_on_the_others_does_not_give_it_up(new_fleet: Callable[..., Fleet]) -> None:
     fleet = new_fleet(extra=QUICK).born()
     (survivor,), rest = strand(fleet)
