@@ -19,7 +19,7 @@ from eco.core.seeding import listed, may_have_served, obstacle_to_birth
 from eco.core.setback import unborn
 from eco.core.sight import Unknown
 from eco.core.survivors import archive_of, astray, breach, nothing_left, strangers
-from eco.core.view import FORCED
+from eco.core.view import FORCED, Evidence
 
 if TYPE_CHECKING:
     from eco.core.model import Voter
@@ -453,6 +453,26 @@ def _nobody(*, lasts: bool) -> str:
     return "nobody is missing: it may be an election"
 
 
+def _own_trouble(view: View) -> str:
+    """Why I am missing myself, where my data is not to blame."""
+    if isinstance(view.o.process, Running):
+        return "my etcd is suspended by a signal" if view.o.process.suspended else ""
+    mine = (v for voters in view.voter_sets for v in voters if v.name == view.o.me)
+    return "my data is lost" if view.blank and any(view.evidence(v) is Evidence.WIPED for v in mine) else ""
+
+
+def _nobody_else(view: View, *, lasts: bool) -> str:
+    """An agent tells that its etcd runs, not that it answers; and I have none that could ask."""
+    if all(v.name == view.o.me for voters in view.voter_sets for v in voters):
+        return "nobody else is missing"
+    runs = "the etcd of every other voter runs"
+    if isinstance(view.o.process, Running):
+        return runs
+    if lasts:
+        return f"{runs}, and no election takes so long: one may hang; see what their agents say, else ask eco recover"
+    return f"{runs}: it may be an election, or one of them hangs"
+
+
 def _mute(view: View, *, lasts: bool) -> list[str]:
     """The voters that my etcd lists and that do not answer, where no report shows them missing. One that has just been
     started answers nobody yet."""
@@ -466,12 +486,12 @@ def _missed(view: View, memory: Memory, policy: Policy) -> str:
     """Who is awaited, and every way out."""
     newest = {v.name: v for voters in view.known_sets for v in voters if v.member_id != view.my_id}
     voters = [v for v in newest.values() if v.name != view.o.me and not view.alive(v)]
-    reason = unusable(view, policy)
+    reason = unusable(view, policy) or _own_trouble(view)
     since = memory.leaderless_since
     lasts = since is not None and view.o.now - since >= policy.unhealthy_member_ttl
     awaited = [*map(view.called, voters), *_mute(view, lasts=lasts)]
     new = any(view.o.now - seen < policy.unhealthy_member_ttl for _, seen in memory.generations[-1:])
-    nobody = "nobody else is missing" if reason else _nobody(lasts=lasts and not new)
+    nobody = _nobody_else(view, lasts=lasts and not new) if reason else _nobody(lasts=lasts and not new)
     whom = f"awaiting {listed(sorted(awaited))}" if awaited else nobody
     if awaited and lasts:
         whom = f"{whom}; to go on without, ask eco recover"

@@ -6,13 +6,25 @@ import pytest
 from msgspec.structs import replace
 
 from eco.core.decision import Memory, Situation
-from eco.core.model import Cluster, Data, Holding, Intent, Member, MemberStatus, Observation, Running, Stopped, Upkeep
+from eco.core.model import (
+    Cluster,
+    Data,
+    Disk,
+    Holding,
+    Intent,
+    Member,
+    MemberStatus,
+    Observation,
+    Running,
+    Stopped,
+    Upkeep,
+)
 from eco.core.sight import Known, Unknown
 from eco.core.steps import Hold, Resume, Stop
 from eco.core.survivors import forgetful
 from eco.core.tick import tick
 from eco.core.view import View
-from tests.core.scenes import POLICY, RUNNING, founding, mine, nothing, says, scene, settled, voter
+from tests.core.scenes import POLICY, RUNNING, bare, founding, mine, nothing, says, scene, settled, voter
 
 
 def test_what_has_lasted_for_minutes_is_not_called_an_election() -> None:
@@ -37,6 +49,26 @@ def suspended() -> Observation:
     """Every etcd runs, no quorum serves, and a signal has stopped mine."""
     peers = {name: says(name, Holding.RUNNING) for name in "bc"}
     return scene(mine(), peers, process=replace(RUNNING, suspended=True))
+
+
+def test_an_etcd_that_is_suspended_is_told_by_its_own_agent() -> None:
+    said = tick(Memory(), suspended(), POLICY).because
+
+    assert said == "my etcd is suspended by a signal; no quorum serves; the etcd of every other voter runs"
+
+
+@pytest.mark.parametrize(
+    ("disk", "own"),
+    [(bare(), "my data is lost"), (mine(data=Data.DAMAGED, damage="a hole"), "my data is damaged: a hole")],
+)
+def test_a_voter_that_is_missing_itself_does_not_vouch_for_etcds_that_it_cannot_ask(disk: Disk, own: str) -> None:
+    o = scene(disk, {name: says(name, Holding.RUNNING) for name in "bc"})
+
+    at_first, later = tick(Memory(), o, POLICY), settled(o)
+
+    runs = f"{own}; no quorum serves; the etcd of every other voter runs"
+    assert at_first.because == f"{runs}: it may be an election, or one of them hangs"
+    assert later.because.startswith(f"{runs}, and no election takes so long: one may hang")
 
 
 def stranded(rescued: tuple[str, int] | None = None) -> Observation:
