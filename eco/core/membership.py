@@ -119,7 +119,7 @@ def next_change(view: View, memory: Memory, policy: Policy) -> Change | MoveLead
     for member, evidence in lost.items():
         # The provider may be wrong about a living member, and one look without its answer proves nothing.
         if evidence is not Evidence.GONE or memory.silence(member.id, view.o.now) >= policy.leaderless:
-            return _removal(view, member, f"its data is lost: {evidence.value}")
+            return _removal(view, member, f"its data is lost: {view.word_for(view.record_of(member))}")
     for member in view.learners if not lost else ():
         promotion = _promotion(view, member, policy)
         if promotion is not None:

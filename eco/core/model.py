@@ -946,6 +946,8 @@ class Report(Struct, frozen=True):
     all such members while it cannot ask the store."""
     forced: bool = False
     """Its data has removed most voters by itself: how far that log goes says nothing of anybody else's."""
+    barred: str = ""
+    """Why its data is `DAMAGED` although no damage is known: `removed`, `forced` or `set back`. For people only."""
     guest: bool = False
     """Its data directory holds another node's data, which is never started there."""
     expelled: bool = False

@@ -41,7 +41,7 @@ def breach(view: View, also: frozenset[Id] = frozenset()) -> str:
     for voters in view.voter_sets:
         lost = [v for v in voters if _lost(view, v, also)]
         if broken_by([v.member_id for v in voters], [v.member_id for v in lost]):
-            how = listed([f"{view.called(v)} ({view.evidence(v).value})" for v in lost])
+            how = listed([f"{view.called(v)} ({view.word_for(v)})" for v in lost])
             among = f"of {len(voters)} voters" if len(voters) > 1 else "the only voter"
             return f"{among} {how} will not come back: quorum is lost for good"
     return _deserted(view, also) or _displaced(view, also) or forgetful(view, also) or _unaware(view, also)

@@ -1054,6 +1054,24 @@ class View:
         few = f"my data is of when the number of voters was {len(then)}, and now it is {len(now)}"
         return f"{few}: it was set back, and would not go by the members that there are"
 
+    @property
+    def barred(self) -> str:
+        """Why my data must not be started although no damage is known, in a word for people; else ""."""
+        process = self.o.process
+        if self.disk is None or self.disk.data is not Data.PRESENT or isinstance(process, Running):
+            return ""
+        if process.exit is Exit.DAMAGED:
+            return ""
+        if self.removed or (self.outgrown and self.replaced(self.my_id)):
+            return "removed"
+        return self.outgrown and ("forced" if self._would_oust else "set back")
+
+    def word_for(self, voter: Voter) -> str:
+        """The evidence as people are told it: what counts as damaged data need not be that."""
+        evidence, report = self.evidence(voter), self.reports.get(voter.name)
+        barred = self.barred if voter.name == self.o.me else report.barred if report is not None else ""
+        return barred if barred and evidence is Evidence.DAMAGED else evidence.value
+
     @cached_property
     def lost(self) -> frozenset[Id]:
         """The recorded voters that are proven lost."""

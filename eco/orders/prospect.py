@@ -242,16 +242,19 @@ def _node(view: View, name: str, sight: Sight[Report]) -> Node:
         situation=said.situation,
         because=said.because,
         generation=said.generation,
-        holding="removed" if _was_removed(view, said) else said.holding.value,
+        holding=_barred(view, said) or said.holding.value,
         last_term=0 if runs else said.last_term,
         last_index=0 if runs else said.last_index,
         frozen=said.frozen,
     )
 
 
-def _was_removed(view: View, said: Report) -> bool:
-    """Whether its data is not started because it is a former voter's: an agent calls that damaged, however sound."""
-    return said.holding is Holding.DAMAGED and not said.shortened and view.replaced(said.member_id)
+def _barred(view: View, said: Report) -> str:
+    """Why data that counts as damaged is not started, however sound; "" where it may well be damaged. An agent of an
+    earlier version does not tell, and a removal is on record."""
+    if said.holding is not Holding.DAMAGED or said.shortened:
+        return ""
+    return "removed" if view.replaced(said.member_id) else said.barred
 
 
 def _voter(view: View, voter: Voter) -> VoterLine:
@@ -266,7 +269,7 @@ def _voter(view: View, voter: Voter) -> VoterLine:
         why = sight.value.because
     elif sight is None and evidence is not Evidence.GONE:
         why = "the provider does not list it, and does not say that it is gone either"
-    return VoterLine(voter.name, voter.incarnation, evidence.value, evidence in LOST, why)
+    return VoterLine(voter.name, voter.incarnation, view.word_for(voter), evidence in LOST, why)
 
 
 def _replaced(view: View) -> tuple[str, ...]:
@@ -318,12 +321,20 @@ def _loss(view: View, source: DataSet | Snapshot | None) -> str:
     if source.damage:
         others = [name for name in lost if name != source.holder]
         theirs = f"writes that only {listed(others)} held may be lost; " if others else ""
-        if source.place == MEMBER and _was_removed(view, view.reports[source.holder]):
-            return f"{theirs}{source.holder} was removed from the cluster: what its log gives shows in the recovery"
-        return f"{theirs}the data of {source.holder} is damaged: how much of it is lost shows only in the recovery"
+        return f"{theirs}{_doubt(view, source)}"
     if survivors.lossless(view) or not lost:
         return "more was committed than the logs that are left hold: the writes behind their end may be lost"
     return f"writes that only {listed(lost)} held may be lost; the others are kept down to the last entry"
+
+
+def _doubt(view: View, source: DataSet) -> str:
+    """Why data that counts as damaged is not promised to its last entry."""
+    barred = _barred(view, view.reports[source.holder]) if source.place == MEMBER else ""
+    if barred == "removed":
+        return f"{source.holder} was removed from the cluster: what its log gives shows in the recovery"
+    if barred:
+        return f"the data of {source.holder} was {barred}: what its log gives shows in the recovery"
+    return f"the data of {source.holder} is damaged: how much of it is lost shows only in the recovery"
 
 
 def _known_end(view: View, source: Snapshot) -> str:

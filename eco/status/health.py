@@ -186,6 +186,8 @@ def _reported(instance: InstanceRow, etcd: str) -> tuple[Health, str, str]:
         return Health.ILL, "may hold wrong data", "the members' data differs at the same revision"
     if instance.rewriting:
         return Health.BUSY, "is being defragmented", instance.because
+    if instance.barred and instance.situation == Situation.DAMAGED.value:
+        return Health.ILL, "has data that must not be started", instance.because
     health, does = WORDS.get(instance.situation, (Health.BUSY, f"is {instance.situation}"))
     if health is Health.WELL and etcd not in {"", ANSWERS}:
         return Health.ILL, "has trouble with its etcd", etcd

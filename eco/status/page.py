@@ -95,6 +95,7 @@ class InstanceRow(Struct, frozen=True):
     doubted: bool = False
     """Its data differs from that of other members, and may be the wrong one."""
     quota: int = 0
+    barred: str = ""
 
 
 class Founding(Struct, frozen=True):
@@ -321,6 +322,7 @@ def _report(o: Observation, d: Decision, holding: Holding, *, volume: str, waiti
         lent=view.lent,
         dropped=view.dropped,
         forced=view.forced,
+        barred=view.barred if holding is Holding.DAMAGED else "",
         guest=view.guest != "",
         expelled=view.expelled,
         off_record=view.off_record,
@@ -480,6 +482,7 @@ def _instance_rows(o: Observation, mine: Report) -> tuple[InstanceRow, ...]:
                 rewriting=isinstance(sight, Known) and sight.value.rewriting,
                 doubted=instance.name in doubted,
                 quota=sight.value.quota if isinstance(sight, Known) else 0,
+                barred=sight.value.barred if isinstance(sight, Known) else "",
             )
         )
     return tuple(rows)

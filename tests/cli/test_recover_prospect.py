@@ -192,6 +192,15 @@ def test_the_data_of_a_removed_member_is_not_called_damaged() -> None:
     assert "damaged" not in " ".join(conclusions(seen))
 
 
+@pytest.mark.parametrize("word", ["forced", "set back"])
+def test_data_that_was_forced_or_set_back_is_not_called_damaged(word: str) -> None:
+    seen, _ = considered(look(c=report("c", holding=Holding.DAMAGED, barred=word)), "a", "b")
+
+    assert (seen.nodes[2].holding, seen.voter_sets[0][2].evidence) == (word, word)
+    assert f"the data of c was {word}" in seen.loss
+    assert "damaged" not in " ".join(conclusions(seen))
+
+
 def test_where_every_disk_is_lost_the_newest_snapshot_is_what_is_left() -> None:
     o = look((SNAPSHOT,), gone=NAMES)
 
