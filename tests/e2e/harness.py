@@ -811,6 +811,6 @@ def environment() -> dict[str, str]:
         kept.pop(name, None)
     return {
         **kept,
-        "PYTHONPATH": str(HOSTILE),
+        "PYTHONPATH": os.pathsep.join(filter(None, (str(HOSTILE), os.environ.get("PYTHONPATH")))),
         "PATH": f"{etcd_binary().parent}{os.pathsep}{os.environ.get('PATH', '')}",
     }
