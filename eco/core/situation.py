@@ -491,7 +491,8 @@ def _missed(view: View, memory: Memory, policy: Policy) -> str:
     lasts = since is not None and view.o.now - since >= policy.unhealthy_member_ttl
     awaited = [*map(view.called, voters), *_mute(view, lasts=lasts)]
     new = any(view.o.now - seen < policy.unhealthy_member_ttl for _, seen in memory.generations[-1:])
-    nobody = _nobody_else(view, lasts=lasts and not new) if reason else _nobody(lasts=lasts and not new)
+    overdue = lasts and not new
+    nobody = _nobody_else(view, lasts=overdue) if reason else _nobody(lasts=overdue)
     whom = f"awaiting {listed(sorted(awaited))}" if awaited else nobody
     if awaited and lasts:
         whom = f"{whom}; to go on without, ask eco recover"

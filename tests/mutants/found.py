@@ -1663,8 +1663,8 @@ FOUND = (
     mutant(
         "found: a founder that starts after a long outage calls a person",
         "eco/core/situation.py",
-        "lasts=lasts and not new",
-        "lasts=lasts",
+        "overdue = lasts and not new",
+        "overdue = lasts",
         "tests/sim/test_long_outages.py::test_a_founder_whose_etcd_is_starting_calls_no_person",
     ),
     mutant(
