@@ -52,13 +52,23 @@ def unsaved(view: View, memory: Memory) -> bool:
     """Whether I am to take a snapshot now: the voters with data on a disk are no quorum, and I am the first without;
     or no quorum serves. One that is under way outlasts a look at which etcd does not answer."""
     if savable(view) and not view.quorum_seen and not view.covered:
-        return not _rescued(view) if view.mine is not None else view.o.upkeep.saving
+        return not (_rescued(view) or _goes_on(view, memory)) if view.mine is not None else view.o.upkeep.saving
     mine, saved, since = _adrift(view), view.o.upkeep.saved, memory.adrift_since
     if not mine or mine[0].id != view.my_id or since is None or not view.o.upkeep.saves:
         return False
     since = max(since, view.o.intent.stopping_since or since)  # what etcd leaves behind then is not there to be stored
     safe = {member.id for member in view.voters} - {member.id for member in mine}
     return not has_quorum([member.id for member in view.voters], safe) and (saved is None or saved < since)
+
+
+def _goes_on(view: View, memory: Memory) -> bool:
+    """Whether my etcd was saved once and names a leader: a quorum that I do not see may commit on, and each write would
+    call for another snapshot. Not for a recovery, as a learner names a dead leader for ever; nor for the leader's stop,
+    which comes last."""
+    leader, rescued = view.mine.mine.leader if view.mine else "", view.o.upkeep.rescued
+    last = view.leads and view.o.intent.stopping_since is not None
+    once = rescued is not None and rescued[0] == view.my_id
+    return once and leader != "" and not last and memory.situation is not Situation.RESEEDING
 
 
 def stranded(view: View, situation: Situation | None) -> str:

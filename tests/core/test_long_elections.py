@@ -110,6 +110,25 @@ def test_an_etcd_on_deleted_data_is_saved_as_soon_as_no_quorum_serves() -> None:
     assert not tick(Memory(), replace(o, upkeep=Upkeep(saves=False)), POLICY).memory.unsaved
 
 
+def test_while_a_leader_is_named_it_is_saved_once_and_not_after_every_write() -> None:
+    """A learner sees no quorum where the other agents are silent, and applies on."""
+
+    def unsaved(leader: str, rescued: tuple[str, int] | None, *, stops: bool = False, lost: bool = False) -> bool:
+        o = stranded(rescued)
+        status = MemberStatus("ma", "c1", leader, 2, 50, 50, 7, is_learner=leader == "mb")
+        o = replace(o, mine=Known(Cluster(status, (), readable=False)))
+        o = o if lost else replace(o, peers=dict.fromkeys("bc", Unknown("silent")))
+        o = replace(o, intent=Intent(stopping_since=o.now if stops else None))
+        return tick(settled(o).memory, o, POLICY).memory.unsaved
+
+    before = ("ma", 49)
+
+    assert [unsaved("mb", before), unsaved("mb", before, stops=True), unsaved("ma", before)] == [False] * 3
+    assert [unsaved("mb", None), unsaved("mb", ("an earlier member", 49)), unsaved("", before)] == [True] * 3
+    assert unsaved("ma", before, stops=True), "the leader stops last, and may be alone with the last writes"
+    assert unsaved("mb", before, lost=True), "a learner names a dead leader for ever"
+
+
 def test_a_stop_awaits_that_snapshot_through_a_look_without_an_answer_but_not_for_ever() -> None:
     def step(o: Observation, waited: float) -> type:
         memory = settled(o).memory
