@@ -204,6 +204,8 @@ class Backups:
             return None
         if not receipt and not self.schedule.on:
             return None
+        if self._wanted and _ends(view.o):  # etcd ends before a long pause does
+            self._not_before = min(self._not_before, self._failed_at + AGAIN)
         if not receipt and self.world.now() < self._not_before:
             return self._not_before - self.world.now()
         try:

@@ -113,7 +113,7 @@ def _stop(view: View, memory: Memory, policy: Policy, _because: str) -> Step:
 def _stamped_meanwhile(view: View, step: Step) -> Step:
     """A stamp that was deleted with the data is written again, or no snapshot could be stored of what etcd still holds.
     In place of a wait only, which has its end whatever comes of this."""
-    mine = _own(view) if view.adrift and isinstance(step, Hold) else None
+    mine = _own(view) if view.adrift and not view.foreign and isinstance(step, Hold) else None
     return mine if isinstance(mine, Enrol) else step
 
 

@@ -13,6 +13,8 @@ import pytest
 from msgspec.structs import replace
 
 from eco.agent.backup import (
+    AGAIN,
+    LONGEST_PAUSE,
     READ_BACK,
     RESTED,
     STEADY,
@@ -1344,6 +1346,24 @@ async def test_data_that_ends_with_etcd_is_saved_although_the_node_was_told_to_s
         stage.time.passed += pause
         stage.backups.seen(replace(o, now=stage.time.now()), wanted=True)
         await stage.backups.turn()
+    assert await stage.taken() == [41]
+
+
+async def test_such_a_stop_does_not_sit_out_the_pause_of_earlier_failures(stage: Stage) -> None:
+    async def turn(after: float, intent: m.Intent) -> None:
+        stage.time.passed += after
+        stage.backups.seen(replace(stage.look(), intent=intent), wanted=True)
+        await stage.backups.turn()
+
+    stage.etcd.breaks = Unavailable("the stream breaks off")
+    for _ in range(10):
+        await turn(LONGEST_PAUSE, m.Intent())
+    stage.etcd.breaks = None
+    await turn(AGAIN, m.Intent())
+    assert await stage.taken() == []
+
+    await turn(0.0, m.Intent(stopping_since=1.0))
+
     assert await stage.taken() == [41]
 
 

@@ -94,6 +94,15 @@ def test_who_has_lost_its_stamp_too_writes_it_again_while_it_waits_to_stop() -> 
         assert isinstance(settled(emptied_and_stopping(200, leaves=leaves), seconds=1).step, Stop)
 
 
+def test_no_stamp_is_written_by_the_records_of_another_owner() -> None:
+    o = emptied_and_stopping(1)
+    assert isinstance(o.registry, Known)
+    assert isinstance(o.group, Known)
+    theirs, ours = replace(o.registry.value, owner="theirs"), replace(o.group.value, identity="ours")
+
+    assert isinstance(settled(replace(o, registry=Known(theirs), group=Known(ours)), seconds=1).step, Hold)
+
+
 def test_a_lone_member_is_saved_before_it_stops_and_not_awaited_for_ever() -> None:
     o = deleted(alone, "a")
     told = replace(o, intent=Intent(stopping_since=o.now - 1))
