@@ -63,6 +63,15 @@ def in_force(o: Observation) -> Setup | None:
     return o.setup.value if isinstance(o.setup, Known) else None
 
 
+def unspoken(view: View) -> str:
+    """A clause for the silence of an etcd that was started with TLS for clients, beside an agent that has none any more
+    to call it with; "" for any other."""
+    if view.setups is None or is_clear(view.setups[0]) or not is_clear(view.setups[1]):
+        return ""
+    way_out = "write that back and go by `clear-text: true`, or stop eco here, which ends etcd, and start it again"
+    return f"; it was started with TLS, which the configuration has no more, and may serve all the same: {way_out}"
+
+
 def is_clear(setup: Setup | None) -> bool:
     """Whether such an etcd is known to take nothing but clear text from clients."""
     return setup is not None and "cert-file" not in setup.parts

@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
 
-from eco.core import adrift, agreement, apart, membership, renewal, upkeep
+from eco.core import adrift, agreement, apart, membership, renewal, speech, upkeep
 from eco.core.decision import Decision, Memory, Situation
 from eco.core.lifecycle import classify
 from eco.core.memory import remember
@@ -79,7 +79,7 @@ def alarms(view: View, memory: Memory, policy: Policy) -> tuple[str, ...]:
     since = memory.unserved_since if memory.unserved_since is not None else view.o.now
     if isinstance(view.o.mine, Unknown) and view.o.now - since >= policy.leaderless:
         usual = "" if view.quorum_seen or view.shut_out else ", as it may until it has found a quorum"
-        told.append(f"my etcd runs and tells me nothing{usual}: {view.o.mine.because}")
+        told.append(f"my etcd runs and tells me nothing{usual}: {view.o.mine.because}{speech.unspoken(view)}")
     if _cut_off(view, memory, policy):
         told.append(CUT_OFF)
     told += [f"{name} is paused" for name, report in view.reports.items() if report.paused]

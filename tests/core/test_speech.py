@@ -7,10 +7,13 @@ from typing import TYPE_CHECKING, Final
 import pytest
 from msgspec.structs import replace
 
-from eco.core.model import Instance, Presence, Setup
+from eco.core.decision import Memory
+from eco.core.model import Instance, Presence, Running, Setup
 from eco.core.sight import Known, Unknown
 from eco.core.speech import Speech, among_members, is_clear, is_equipped
+from eco.core.tick import alarms
 from eco.core.view import View
+from tests.core.scenes import POLICY
 from tests.core.worlds import Book, Lies, Mine, Peer, Runs, Says, Seat, Where, World, observation
 
 if TYPE_CHECKING:
@@ -79,6 +82,19 @@ def test_a_newborn_does_as_it_is_configured_and_who_knows_nothing_as_before() ->
     for wanted in (True, False):
         assert among_members(View(newborn), EQUIPPED, wanted=wanted) == Speech(wanted, wanted)
         assert among_members(View(hanging), EQUIPPED, wanted=wanted) == EQUIPPED
+
+
+@pytest.mark.parametrize(("then", "now"), [("tls", "clear"), ("tls", "tls"), ("clear", "tls"), ("clear", "clear")])
+def test_an_agent_without_tls_beside_a_silent_etcd_with_it_names_that(then: str, now: str) -> None:
+    """It may serve its clients all the while, and is never started anew: that takes an etcd that is seen to serve."""
+    setups = {"clear": Setup("3.6.14", {}), "tls": Setup("3.6.14", {"cert-file": "1"})}
+    process = Running(1, 0.0, setup=setups[then])
+    o = replace(running, process=process, setup=Known(setups[now]), mine=Unknown("Socket closed"))
+
+    told = alarms(View(o), Memory(unserved_since=o.now - POLICY.leaderless), POLICY)
+
+    (silence,) = (each for each in told if "tells me nothing" in each)
+    assert ("started with TLS" in silence) == ((then, now) == ("tls", "clear"))
 
 
 def test_what_an_etcd_has_certificates_for_is_seen_from_its_setup() -> None:
