@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import asyncio
 import time
+from contextlib import suppress
 from operator import attrgetter
 from typing import TYPE_CHECKING, Any
 from urllib.parse import urlsplit
@@ -150,6 +151,9 @@ class Wire:
             try:
                 return await self._sent(connection, method, message, url, max(end - time.monotonic(), 0.0))
             except Denied as denied:
+                if shown and method == _STATUS and url.startswith("https:"):
+                    with suppress(Denied):
+                        return await self._by_certificate(connection, shown, message, url, end)
                 if await self._enter(connection, url, shown, denied, end):
                     continue
                 if self._shut_out:
@@ -157,6 +161,13 @@ class Wire:
                     raise Denied(f"{denied}; {_LAST_WAY_IN if has_root else _WAY_IN}") from denied
                 raise
         return await self._sent(connection, method, message, url, max(end - time.monotonic(), 0.0))
+
+    async def _by_certificate(self, to: _Connection, shown: str, message: Any, url: str, end: float) -> Any:
+        """A status without the token that was refused: for that, any certificate with a name will do. A learner that
+        signs otherwise than the voters takes no token of theirs, and gives out none."""
+        reply = await self._sent(_Connection(to.channel, ""), _STATUS, message, url, max(end - time.monotonic(), 0.0))
+        to.token = "" if to.token == shown else to.token
+        return reply
 
     async def _sent(self, to: _Connection, method: str, message: Any, url: str, seconds: float) -> Any:
         shown, sent, reply = to.token, time.monotonic(), None

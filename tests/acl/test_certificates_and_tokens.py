@@ -24,14 +24,14 @@ from eco.registry import Registry
 from eco.testing import MemoryStore
 from tests.acl.conftest import SECRET, Guarded
 from tests.acl.test_keeping import may
-from tests.etcd.servers import founders, serving, until
+from tests.etcd.servers import Server, founders, serving, until
 from tests.papers import _KEY, Papers
 
 if TYPE_CHECKING:
+    from collections.abc import Sequence
     from pathlib import Path
 
     from eco.etcd.install import Binaries
-    from tests.etcd.servers import Server
     from tests.support import Addresses
 
 ACL = AclConfig(root_password="rootpw", roles=(RoleConfig("none"),), users=(UserConfig("bob", roles=("none",)),))  # noqa: S106
@@ -41,18 +41,8 @@ async def test_nobody_gets_rights_through_the_gateway_that_the_agents_have(
     etcd_binaries: Binaries, addresses: Addresses, tmp_path: Path
 ) -> None:
     servers = founders(etcd_binaries.etcd, addresses.several(2), tmp_path)
-    papers = Papers(tmp_path)
-    papers.make("node", alternative=",".join(f"IP:{server.at.host}" for server in servers))
+    papers, urls = certified(servers, tmp_path)
     papers.make("bob", alternative="DNS:bob")
-    for server in servers:
-        url = f"https://{server.at.host}:{server.at.client_port}"
-        files = (
-            f"--cert-file={tmp_path}/node.pem",
-            f"--key-file={tmp_path}/node.key",
-            f"--trusted-ca-file={tmp_path}/ca.pem",
-        )
-        server.flags = (f"--listen-client-urls={url}", f"--advertise-client-urls={url}", *files, "--client-cert-auth")
-    urls = [(f"https://{server.at.host}:{server.at.client_port}",) for server in servers]
     agent, bob = shown(papers, "node", Login(AGENT, drawn(SECRET, AGENT))), shown(papers, "bob")
     try:
         for server in servers:
@@ -79,6 +69,17 @@ async def test_nobody_gets_rights_through_the_gateway_that_the_agents_have(
             server.kill()
         for client in (agent, bob):
             await client.close()
+
+
+def certified(servers: Sequence[Server], home: Path) -> tuple[Papers, list[tuple[str]]]:
+    """Have them show the certificate "node" to clients, and ask for one; gives where each listens, too."""
+    papers = Papers(home)
+    papers.make("node", alternative=",".join(f"IP:{server.at.host}" for server in servers))
+    urls = [(f"https://{server.at.host}:{server.at.client_port}",) for server in servers]
+    files = (f"--cert-file={home}/node.pem", f"--key-file={home}/node.key", f"--trusted-ca-file={home}/ca.pem")
+    for server, (url,) in zip(servers, urls, strict=True):
+        server.flags = (f"--listen-client-urls={url}", f"--advertise-client-urls={url}", *files, "--client-cert-auth")
+    return papers, urls
 
 
 def shown(papers: Papers, name: str, *logins: Login) -> EtcdClient:
@@ -144,6 +145,40 @@ async def test_an_agent_is_known_to_members_whose_tokens_differ(
         await until(known, 20, "both know the agent")
         assert [await known() for _ in range(5)] == [True] * 5
     await agent.close()
+
+
+async def test_a_learner_whose_tokens_differ_tells_its_status_to_a_certificate(
+    etcd_binaries: Binaries, addresses: Addresses, tmp_path: Path
+) -> None:
+    """Else it is never promoted, and the voters, who get new settings in full strength only, never sign as it does."""
+    (voter,), at = founders(etcd_binaries.etcd, addresses.several(1), tmp_path), addresses.fresh()
+    learner = Server(etcd_binaries.etcd, "b", at, tmp_path / "b", f"{voter.founding},b={at.peer_url}", "existing")
+    papers, (voters, learners) = certified([voter, learner], tmp_path)
+    jwt = JwtConfig(sign_method="ES256", generate=True)
+    await signing.begin(jwt, Secrets(tmp_path / "keys", Registry(MemoryStore(), "k", "a")), lived=False)
+    learner.flags = (*learner.flags, f"--auth-token={signing.flag(jwt, tmp_path / 'keys')}")
+    agent, onlooker = shown(papers, "node", Login(AGENT, drawn(SECRET, AGENT))), shown(papers, "node")
+    try:
+        voter.start()
+        await until(lambda: agent.readable(voters), 30, "it serves")
+        await Keeper(ACL, SECRET, "node").apply(agent, voters)
+        await agent.add_learner(voters, at.peer_url)
+        index = (await agent.status(voters)).raft_index
+        learner.start()
+
+        async def caught_up() -> bool:
+            with suppress(Unavailable):
+                return (await onlooker.status(learners)).applied_index >= index
+            return False
+
+        await until(caught_up, 30, "the learner knows that authentication is on")
+
+        assert [(await agent.status(learners)).is_learner for _ in range(5)] == [True] * 5
+    finally:
+        for server in (voter, learner):
+            server.kill()
+        for client in (agent, onlooker):
+            await client.close()
 
 
 @pytest.mark.parametrize("patience", [0.5, 30], ids=["abandoned", "timed out"])
