@@ -14,7 +14,6 @@ from typing import TYPE_CHECKING
 
 from eco.core.agreement import Agreement, agreement, disputed, doubted, suspects
 from eco.core.model import Comparison
-from eco.core.setups import minor
 from eco.core.view import View, view_of
 from eco.errors import Corrupt, Refused, Unavailable
 
@@ -103,10 +102,9 @@ class Comparing:
             return False
         if not (view.o.upkeep.window or view.corrupt or disputed(view)):
             return False
-        alike = len({minor(version) for version in view.versions if version}) <= 1
         # Under CORRUPT nobody can write, and a majority is enough to name who differs.
         present = view.corrupt or {member.id for member in view.voters} <= view.healthy
-        return self._settled and alike and present and not view.o.intent.paused
+        return self._settled and not view.mixed and present and not view.o.intent.paused
 
     async def _compare(self, view: View) -> Comparison:
         """The digests at my revision of this moment, mine the last."""

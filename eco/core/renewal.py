@@ -18,6 +18,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from eco.core.agreement import doubted
 from eco.core.membership import is_missing, reason_to_leave, successor
 from eco.core.model import Holding, Running, Stopped
 from eco.core.seeding import listed
@@ -68,10 +69,11 @@ def refused(view: View) -> str:
 
 def unsaved(view: View, memory: Memory, policy: Policy) -> bool:
     """Whether my etcd is to be another version, and no snapshot is known to go back to: a young one, of the time
-    since that is wanted."""
+    since that is wanted. None is taken of data in doubt, and no doubt ends while the versions are mixed."""
     upkeep = view.o.upkeep
     fresh = upkeep.saved is not None and upkeep.saved > max(memory.setup_since, view.o.now - policy.upgrade_snapshot)
-    return view.upgrading and upkeep.saves and not fresh
+    hopeless = view.mixed and view.my_id in doubted(view)
+    return view.upgrading and upkeep.saves and not (fresh or hopeless)
 
 
 def turn(view: View, memory: Memory, policy: Policy) -> str:

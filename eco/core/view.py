@@ -1390,6 +1390,11 @@ class View:
         said = [self.status_of(m.id) for m in self.voters]
         return tuple(status.version if status else "" for status in said)
 
+    @property
+    def mixed(self) -> bool:
+        """Whether voters are known to run different minor versions, whose data cannot be compared."""
+        return len({minor(version) for version in self.versions if version}) > 1
+
     def instance_of(self, member: Member) -> Instance | None:
         """The listed instance behind a member: the one whose agent has vouched for its data, else the one that runs
         it, else the one at its peer URL (addresses are used again), else the one of its published name; but none

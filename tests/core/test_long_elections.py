@@ -36,6 +36,15 @@ def test_what_has_lasted_for_minutes_is_not_called_an_election() -> None:
     assert later.because.endswith("no election takes so long: mend what an alarm names, else ask eco recover")
 
 
+def test_an_etcd_that_runs_is_asked_who_votes_as_its_disk_is_not_read() -> None:
+    status = MemberStatus("ma", "c1", "", 2, 50, 50, 7, is_learner=False)
+    members = (Member("ma", "a", ()), Member("md", "d", ()), Member("me", "e", (), is_learner=True))
+
+    o = scene(mine(), {}, process=RUNNING, mine=Known(Cluster(status, members, readable=False)))
+
+    assert View(o).my_voters == ("ma", "md")
+
+
 def test_a_voter_whose_etcd_hangs_is_named_beside_the_one_that_is_lost() -> None:
     status = MemberStatus("ma", "c1", "", 2, 50, 50, 7, is_learner=False)
     members = tuple(Member(v.member_id, v.name, v.peer_urls) for v in founding().founders)

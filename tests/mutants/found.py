@@ -1483,7 +1483,7 @@ FOUND = (
         "eco/core/view.py",
         "if self.mine is not None and self.mine.members and not self.covered:",
         "if False:",
-        "tests/sim/test_restored_stores.py::test_a_survivor_whose_etcd_has_run_since_the_birth_gives_an_emptied_store_its_charter_back",
+        "tests/core/test_long_elections.py::test_an_etcd_that_runs_is_asked_who_votes_as_its_disk_is_not_read",
     ),
     mutant(
         "found: what gives nothing tells of a removal",
@@ -3223,5 +3223,19 @@ FOUND = (
         "known_at=view.known_at or then.known_at",
         "known_at=view.known_at if view.serving else then.known_at",
         "tests/sim/test_traces_of_recoveries.py::test_who_is_back_where_the_records_have_it_and_etcd_does_not_is_out_of_reach_for_a_new_agent",
+    ),
+    mutant(
+        "found: an upgrade awaits a snapshot that is never taken",
+        "eco/core/renewal.py",
+        "view.mixed and view.my_id in doubted(view)",
+        "False",
+        "tests/sim/test_data_that_differs.py::test_an_upgrade_that_has_begun_awaits_no_snapshot_of_data_in_doubt",
+    ),
+    mutant(
+        "found: an upgrade of data in doubt begins without a snapshot",
+        "eco/core/renewal.py",
+        "view.mixed and view.my_id in doubted(view)",
+        "view.my_id in doubted(view)",
+        "tests/sim/test_data_that_differs.py::test_an_upgrade_that_has_begun_awaits_no_snapshot_of_data_in_doubt",
     ),
 )

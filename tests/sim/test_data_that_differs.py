@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING
 import pytest
 
 from eco.agent.comparing import SETTLED
+from eco.etcd.install import Version
 from eco.sim.agent import MAINTENANCE
 from eco.sim.stage import healthy
 from tests.sim.stories import INSTANT, LONG, WELL, followers, leader, serving, told, wipe
@@ -87,6 +88,31 @@ def test_a_doubt_ends_for_all_when_the_members_agree_again() -> None:
 
         await stage.until(lambda _: stage.snapshots.keys() != before, WELL + LONG, "snapshots are taken again")
         assert not undecided(stage)
+
+    told("ab", story, snapshots_every=OFTEN)
+
+
+def test_an_upgrade_that_has_begun_awaits_no_snapshot_of_data_in_doubt() -> None:
+    """Different minor versions are not compared: the doubt would stand for ever, and with it the lack of snapshots."""
+
+    async def story(stage: Stage) -> None:
+        first, (odd,) = leader(stage), followers(stage)
+        member, files = alter(odd), odd.volume.files
+        assert files is not None
+        await stage.until(undecided, MAINTENANCE.compare_interval + LONG, "it is found")
+        await stage.for_seconds(OFTEN)
+        before, stage.etcd = {*stage.snapshots}, Version(3, 7, 1)
+        for machine in (odd, first):
+            machine.configure({})
+            await stage.for_seconds(OFTEN)
+            await stage.until(doubts(machine, member), WELL, "the new agent has heard of it")
+        await stage.for_seconds(LONG)
+        assert stage.scene().count("once a snapshot is taken") == 1, "none begins without a snapshot"
+
+        odd.kill_etcd()
+        files.altered = False
+
+        await stage.until(lambda _: stage.snapshots.keys() != before, WELL + LONG, "snapshots are taken again")
 
     told("ab", story, snapshots_every=OFTEN)
 
