@@ -66,6 +66,11 @@ def doubted(view: View) -> frozenset[Id]:
     return frozenset(upkeep.suspects).union(*(report.suspects for report in view.reports.values()))
 
 
+def stays_doubted(view: View) -> bool:
+    """Whether no snapshot is taken of my data until an upgrade has ended: only a comparison ends a doubt."""
+    return view.mixed and view.my_id in doubted(view)
+
+
 def disputed(view: View) -> list[str]:
     """The names of the voters among them, sorted."""
     members = doubted(view)
@@ -84,6 +89,7 @@ def alarms(view: View) -> tuple[str, ...]:
     """What a person should know of the last comparison, or of an earlier one that still stands."""
     names = disputed(view) if view.serving else []
     stands = "is in doubt, and no snapshot is taken of it, until all voters are found to agree"
+    stands += "; they are not compared until they run the same minor version" if view.mixed else ""
     return _difference(view) or ((f"the data of {listed(names)} {stands}",) if names else ())
 
 

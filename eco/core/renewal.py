@@ -18,7 +18,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from eco.core.agreement import doubted
+from eco.core.agreement import stays_doubted
 from eco.core.membership import is_missing, reason_to_leave, successor
 from eco.core.model import Holding, Running, Stopped
 from eco.core.seeding import listed
@@ -69,11 +69,10 @@ def refused(view: View) -> str:
 
 def unsaved(view: View, memory: Memory, policy: Policy) -> bool:
     """Whether my etcd is to be another version, and no snapshot is known to go back to: a young one, of the time
-    since that is wanted. None is taken of data in doubt, and no doubt ends while the versions are mixed."""
+    since that is wanted."""
     upkeep = view.o.upkeep
     fresh = upkeep.saved is not None and upkeep.saved > max(memory.setup_since, view.o.now - policy.upgrade_snapshot)
-    hopeless = view.mixed and view.my_id in doubted(view)
-    return view.upgrading and upkeep.saves and not (fresh or hopeless)
+    return view.upgrading and upkeep.saves and not fresh and not stays_doubted(view)
 
 
 def turn(view: View, memory: Memory, policy: Policy) -> str:

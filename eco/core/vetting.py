@@ -10,7 +10,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, assert_never
 
 from eco.core import apart, proof, setback
-from eco.core.agreement import odd_one
+from eco.core.agreement import odd_one, stays_doubted
 from eco.core.model import Data, Intent, Origin, Presence, Running, Stopped
 from eco.core.quorum import has_quorum, majority
 from eco.core.setups import objection, rest
@@ -230,6 +230,8 @@ def _unprepared(view: View, policy: Policy) -> str:
     upkeep = view.o.upkeep
     if view.corrupt:
         return "I9: another version of etcd is started only where nobody's data is in doubt"
+    if stays_doubted(view):
+        return ""
     if upkeep.saves and (upkeep.saved is None or view.o.now - upkeep.saved >= policy.upgrade_snapshot):
         return "I2: another version of etcd is started only when a fresh snapshot is there"
     return ""

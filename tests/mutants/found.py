@@ -3226,14 +3226,14 @@ FOUND = (
     ),
     mutant(
         "found: an upgrade awaits a snapshot that is never taken",
-        "eco/core/renewal.py",
+        "eco/core/agreement.py",
         "view.mixed and view.my_id in doubted(view)",
         "False",
         "tests/sim/test_data_that_differs.py::test_an_upgrade_that_has_begun_awaits_no_snapshot_of_data_in_doubt",
     ),
     mutant(
         "found: an upgrade of data in doubt begins without a snapshot",
-        "eco/core/renewal.py",
+        "eco/core/agreement.py",
         "view.mixed and view.my_id in doubted(view)",
         "view.my_id in doubted(view)",
         "tests/sim/test_data_that_differs.py::test_an_upgrade_that_has_begun_awaits_no_snapshot_of_data_in_doubt",

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING
 import pytest
 
 from eco.agent.comparing import SETTLED
+from eco.core.policy import Policy
 from eco.etcd.install import Version
 from eco.sim.agent import MAINTENANCE
 from eco.sim.stage import healthy
@@ -28,9 +29,13 @@ def alter(machine: Machine) -> str:
     return machine.volume.files.member
 
 
+def is_told(words: str, machine: Machine) -> bool:
+    agent = machine.agent
+    return agent is not None and agent.page is not None and words in "".join(agent.page.alarms)
+
+
 def undecided(stage: Stage) -> bool:
-    agent = leader(stage).agent
-    return agent is not None and agent.page is not None and "a person has to choose" in "".join(agent.page.alarms)
+    return is_told("a person has to choose", leader(stage))
 
 
 def doubts(machine: Machine, member: str) -> Callable[[Stage], bool]:
@@ -106,12 +111,13 @@ def test_an_upgrade_that_has_begun_awaits_no_snapshot_of_data_in_doubt() -> None
             machine.configure({})
             await stage.for_seconds(OFTEN)
             await stage.until(doubts(machine, member), WELL, "the new agent has heard of it")
-        await stage.for_seconds(LONG)
+        await stage.for_seconds(Policy().upgrade_snapshot)
         assert stage.scene().count("once a snapshot is taken") == 1, "none begins without a snapshot"
 
         odd.kill_etcd()
         files.altered = False
 
+        await stage.until(lambda _: is_told("not compared until", odd), WELL, "why the doubt stands", every=INSTANT)
         await stage.until(lambda _: stage.snapshots.keys() != before, WELL + LONG, "snapshots are taken again")
 
     told("ab", story, snapshots_every=OFTEN)
