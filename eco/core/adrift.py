@@ -25,17 +25,22 @@ if TYPE_CHECKING:
 
 def unmoored(view: View) -> bool:
     """Whether my etcd may miss its directories, and has to be kept from ending over that. Without a quorum only if it
-    can be saved: a recovery would await it for ever. One that does not answer may not have made them yet; but one that
-    is suspended looks for them as soon as it goes on."""
-    suspended = isinstance(view.o.process, Running) and view.o.process.suspended
-    return view.adrift or (savable(view) and (view.mine is not None or suspended))
+    can be saved: a recovery would await it for ever."""
+    return view.adrift or _savable(view)
 
 
-def savable(view: View) -> bool:
-    """Whether my etcd runs without its data in its place, and a snapshot of it could be stored under its generation."""
-    disk = view.disk
-    deleted = disk is not None and disk.data is Data.ABSENT and disk.stamp.registry_id != ""
-    return deleted and isinstance(view.o.process, Running) and view.o.upkeep.saves
+def loose(view: View) -> Running | None:
+    """My etcd, where it runs without data in my data directory."""
+    process, absent = view.o.process, view.disk is not None and view.disk.data is Data.ABSENT
+    return process if absent and isinstance(process, Running) else None
+
+
+def _savable(view: View) -> bool:
+    """Whether a snapshot of such an etcd could be stored under its generation. One that has never answered may not have
+    made its files yet; but one that is suspended looks for them as soon as it goes on."""
+    process, registered = loose(view), view.disk is not None and view.disk.stamp.registry_id != ""
+    lived = process is not None and (view.mine is not None or process.answered or process.suspended)
+    return lived and registered and view.o.upkeep.saves
 
 
 def next_to_go(view: View) -> Id:
@@ -50,9 +55,9 @@ def next_to_go(view: View) -> Id:
 
 def unsaved(view: View, memory: Memory) -> bool:
     """Whether I am to take a snapshot now: the voters with data on a disk are no quorum, and I am the first without;
-    or no quorum serves. One that is under way outlasts a look at which etcd does not answer."""
-    if savable(view) and not view.quorum_seen and not view.covered:
-        return not (_rescued(view) or _goes_on(view, memory)) if view.mine is not None else view.o.upkeep.saving
+    or no quorum serves, and my etcd does not tell at this look that all it has applied is saved."""
+    if _savable(view) and not view.quorum_seen and not view.covered:
+        return not (_rescued(view) or _goes_on(view, memory))
     mine, saved, since = _adrift(view), view.o.upkeep.saved, memory.adrift_since
     if not mine or mine[0].id != view.my_id or since is None or not view.o.upkeep.saves:
         return False
@@ -73,8 +78,8 @@ def _goes_on(view: View, memory: Memory) -> bool:
 
 def stranded(view: View, situation: Situation | None) -> str:
     """Why a recovery awaits such an etcd, and what a person can do; "" where it does not."""
-    process, deleted = view.o.process, view.disk is not None and view.disk.data is Data.ABSENT
-    if situation is not Situation.RESEEDING or not isinstance(process, Running) or not deleted:
+    process = loose(view)
+    if situation is not Situation.RESEEDING or process is None:
         return ""
     held = (
         f"my etcd (process {process.pid}) holds its data in open files alone, and is ended once they are in a snapshot"

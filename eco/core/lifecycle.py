@@ -88,7 +88,7 @@ def _leave(view: View, memory: Memory, policy: Policy, _because: str) -> Step:
     """While it waits to go, it does what the others may be waiting for, as if it stayed."""
     step = stopping.leave(view, memory, policy)
     if not isinstance(step, Hold) or view.o.intent.stopping_since is not None:
-        return _stamped_meanwhile(view, step)
+        return step
     row, because = classify(view, memory, policy, TABLE[1:])
     otherwise = row.choose(view, memory, policy, because)
     return otherwise if _is_owed(view, otherwise) else step
@@ -107,14 +107,7 @@ def _is_owed(view: View, step: Step) -> bool:
 
 
 def _stop(view: View, memory: Memory, policy: Policy, _because: str) -> Step:
-    return _stamped_meanwhile(view, stopping.stop(view, memory, policy))
-
-
-def _stamped_meanwhile(view: View, step: Step) -> Step:
-    """A stamp that was deleted with the data is written again, or no snapshot could be stored of what etcd still holds.
-    In place of a wait only, which has its end whatever comes of this."""
-    mine = _own(view) if view.adrift and not view.foreign and isinstance(step, Hold) else None
-    return mine if isinstance(mine, Enrol) else step
+    return stopping.stop(view, memory, policy)
 
 
 def _chartered(view: View, _memory: Memory, _policy: Policy, _because: str) -> Step:
@@ -365,7 +358,7 @@ TABLE: tuple[Row, ...] = (
         situation.stopping,
         _stop,
         "waits for its turn, hands leadership over, stops etcd and exits",
-        (Enrol, MoveLeader, Stop),
+        (MoveLeader, Stop),
         "etcd, peers",
     ),
     Row(Situation.PAUSED, situation.paused, _hold, "watches and reports; etcd is untouched", (), "nothing"),

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING
 
 from eco.core import reseeding as recovery
 from eco.core import setback
+from eco.core.adrift import loose
 from eco.core.apart import BARE
 from eco.core.claims import UNLISTED, copied, electing, leaderless, other_data
 from eco.core.decision import CHARTER, Memory, Situation
@@ -57,7 +58,7 @@ def leaving(view: View, memory: Memory, policy: Policy) -> str:
 def _survives(view: View, memory: Memory, policy: Policy) -> bool:
     """What I hold may be all that is left of a cluster that is to be recovered."""
     holds = view.disk is not None and (view.disk.data is not Data.ABSENT or view.disk.aside != ())
-    return holds and recovery.due(view, memory, policy) != ""
+    return (holds or loose(view) is not None) and recovery.due(view, memory, policy) != ""
 
 
 def _takes_its_data_along(view: View) -> bool:

@@ -21,7 +21,7 @@ from typing import TYPE_CHECKING
 from msgspec.structs import replace
 
 from eco.core import renewal
-from eco.core.adrift import savable
+from eco.core.adrift import unmoored
 from eco.core.membership import look_after, successor
 from eco.core.model import Data, Exit, Holding, Presence, Report, Running
 from eco.core.quorum import has_quorum
@@ -48,7 +48,7 @@ def _stop(view: View, memory: Memory, policy: Policy) -> Step:
     if not isinstance(view.o.process, Running):
         return Stop("told to stop; etcd does not run", then_exit=True)
     waited = _waited(view)
-    if memory.unsaved and (view.adrift or savable(view)) and waited < policy.stop_patience + policy.final_patience:
+    if memory.unsaved and unmoored(view) and waited < policy.stop_patience + policy.final_patience:
         return Hold("told to stop, but my data is in open files alone, which end with etcd: a snapshot comes first")
     if not view.serving:
         return _unserving(view, memory, policy)

@@ -35,7 +35,7 @@ def tick(memory: Memory, o: Observation, policy: Policy) -> Decision:
     """Name the situation, choose at most one step, and let the vetting refuse it."""
     view = view_of(o)
     remembered = remember(view, memory, policy)
-    outdated = renewal.wanted(view, remembered) or upkeep.wanted(view, policy)
+    outdated = "" if view.adrift else renewal.wanted(view, remembered) or upkeep.wanted(view, policy)
     since = remembered.outdated_since if outdated == remembered.outdated else o.now
     remembered = replace(remembered, outdated=outdated, outdated_since=since)
     remembered = replace(remembered, renewing=renewal.asks(view, remembered, policy))

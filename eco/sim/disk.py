@@ -60,6 +60,10 @@ class Volume:
     files: Files | None = None
     blank: bool = False
     """There is a `member/` without files."""
+    moored: bool = False
+    """etcd's directories were made again since its files were deleted."""
+    wipes: int = 0
+    """How often all of it was deleted."""
     asides: dict[str, Aside] = field(default_factory=dict)
     sides: dict[int, Side] = field(default_factory=dict)
     known: tuple[Instance, ...] = ()
@@ -101,6 +105,7 @@ class Volume:
         """Nothing is on it any more."""
         self.stamp, self.files, self.known, self.paused = None, None, (), False
         self.asides, self.sides, self.blank, self.cautions = {}, {}, False, (None, NONE)
+        self.wipes += 1
 
     def mend(self) -> None:
         """It is well."""
@@ -133,25 +138,33 @@ class Directory:
     host: Host
     draw: Callable[[], str]
     _drawn: Stamp | None = None
-    _lives_on: Volume | None = None
+    _lives_on: tuple[Volume, int] | None = None
+    """The volume that was last looked at, and how often it had been wiped then."""
     _read: Disk | None = None
     """What was last read of `member/`, with no etcd on it: while one runs, that still stands."""
 
     def open(self) -> None:
         """An agent begins without what a discarding that was cut short has left; where it cannot, with it."""
+        self._hold()
         if self._volume.stamp is not None:
             with suppress(Unavailable):
                 self._clear("open.clear", self._volume.stamp)
 
     @property
     def _volume(self) -> Volume:
-        volume = self.host.volume
-        if volume is not self._lives_on:  # another is mounted: it is read anew
-            self._lives_on, self._drawn, self._read = volume, None, None
-        return volume
+        return self.host.volume
+
+    def _is_another(self) -> bool:
+        return self._lives_on != (self._volume, self._volume.wipes)
+
+    def _hold(self) -> None:
+        """Another one is mounted, or it was wiped: it is read anew."""
+        if self._is_another():
+            self._lives_on, self._drawn, self._read = (self._volume, self._volume.wipes), None, None
 
     def look(self, *, running: bool) -> Disk:
         """As `DataDirectory.look`."""
+        self._hold()
         volume = self._volume
         volume.read(MEMBER)
         files, stamp, stamped = volume.files, volume.stamp, volume.stamp is not None
@@ -179,7 +192,7 @@ class Directory:
     def stamp(self, label: str, stamp: Stamp) -> None:
         """As `DataDirectory.stamp`."""
         self._effect(label)
-        self._volume.stamp = stamp
+        self._volume.stamp, self._drawn = stamp, None
 
     def prepare(self, label: str) -> None:
         """As `DataDirectory.prepare`."""
@@ -194,7 +207,10 @@ class Directory:
         return self._volume.files is not None
 
     def moor(self) -> None:
-        """As `DataDirectory.moor`; here nothing is deleted under an etcd that lives on."""
+        """As `DataDirectory.moor`."""
+        if self._volume.trouble:
+            raise Unavailable(self._volume.trouble)
+        self._volume.moored = True
 
     def set_aside(self, label: str, why: str, then: Stamp) -> None:
         """As `DataDirectory.set_aside`."""
@@ -289,6 +305,8 @@ class Directory:
         self.host.effect(label)
         if self._volume.trouble:
             raise Unavailable(self._volume.trouble)
+        if self._is_another():
+            raise Unavailable("this is not the directory that was looked at: nothing is changed in it")
 
     def _draw(self, volume: Volume) -> Stamp:
         return Stamp(name=self.host.name, incarnation=self.draw(), nonce=self.draw(), volume=volume.id)

@@ -185,6 +185,15 @@ def unlink(chaos: Chaos, machine: Machine, dice: random.Random, lasts: float) ->
         machine.power_on()
 
 
+def uproot(chaos: Chaos, machine: Machine, dice: random.Random, lasts: float) -> None:
+    """Delete the data under the running etcd, with the stamp perhaps; under some others, too, or all."""
+    del lasts
+    others, stamp = _others(chaos, machine, dice), dice.random() < 0.4  # noqa: PLR2004 - sometimes
+    for each in (machine, *others[: dice.randint(0, len(others))]):
+        each.disturb(f"its data{' and its stamp' * stamp} is deleted under its etcd")
+        each.delete_data(stamp=stamp)
+
+
 def spoil(chaos: Chaos, machine: Machine, dice: random.Random, lasts: float) -> None:
     """Damage the data, so that etcd does not start on it; what its log holds can still be read, perhaps."""
     del chaos, lasts
@@ -692,6 +701,6 @@ MISHAPS = (bereave, orphan, strand)
 """Losses of the quorum after which the best that is left is not to be had for a while."""
 FAULTS: dict[str, Strike] = COMMON | {
     strike.__name__: strike
-    for strike in (*HABITS, reclaim, decimate, waylay, starve, refresh, unreadable, unreadable_old, *MISHAPS)
+    for strike in (*HABITS, reclaim, decimate, waylay, starve, refresh, unreadable, unreadable_old, uproot, *MISHAPS)
 }
 """Every fault by its name."""

@@ -36,6 +36,8 @@ if TYPE_CHECKING:
 
 STEADY = 15.0
 """Seconds for which nothing was done to a machine, after which its founder could know what it says."""
+NOTICED = 8.0
+"""Seconds in which an agent has had a whole look, however slow."""
 BUSIEST = 11.0
 """Looks a second, at most, while a stranger calls: those of a plight, and those that anybody may ask for."""
 HASH = sha256().digest_size
@@ -213,6 +215,21 @@ class Judge:
         unseen = step == "Freeze" and unread and cause
         if steady and not unseen:
             self.violated(f"I9: {machine.name} stops an etcd that takes part in a quorum, to {step}")
+
+    def misses(self, machine: Machine) -> None:
+        """An etcd ends over its missing directories, which an agent that has looked for a while has made again."""
+        looked = machine.answers and self._stage.loop.time() - machine.disturbed > NOTICED
+        if looked and not machine.volume.trouble:
+            self.ends(machine)
+
+    def ends(self, machine: Machine) -> None:
+        """An etcd ends as its agent has let it: not with the last copy of a write in its open files. An only voter
+        acknowledges more while it is saved."""
+        files = machine.loose
+        if files is None or self._stage.clusters[files.cluster].voters() == [files.member]:
+            return
+        if last := self.unheld(but=machine) - self.unheld():
+            self.violated(f"I6: {machine.name} ends an etcd that has the last copy of {len(last)} acknowledged writes")
 
     def _renewed(self, machine: Machine, cluster: Cluster) -> None:
         """It is to have new settings, or room: everybody else of a cluster that can spare one takes part."""
@@ -415,12 +432,13 @@ class Judge:
         bases += [f.applied for f in lenders if f.applied]
         bases += [f.log for f in lenders if f.applied and f.log and not (f.torn or f.breaks or f.outdated)]
         logs = [one for machine in heard for one in self.logs(machine.name, machine.volume, bases)]
+        loose = [(m.name, m.loose.applied) for m in heard if m.loose is not None and m.loose.applied is not None]
         if self._stage.policy.recovery_waits:
-            return logs
+            return logs + loose
         given = {
             f"{m.name}:{place}" for m in heard for place in (MEMBER, *m.volume.asides) if not m.volume.unread(place)
         }
-        return [(where, log) for where, log in logs if where in given]
+        return [(where, log) for where, log in logs if where in given] + loose
 
     def logs(self, name: str, volume: Volume, bases: Collection[Entry] = ()) -> Reach:
         """The logs on a volume that can be read: with their own databases, or with one of those that have applied
@@ -489,9 +507,12 @@ class Judge:
 
     # ------------------------------------------------------------ the end
 
-    def unheld(self) -> set[int]:
-        """The acknowledged writes that no disk and no sound snapshot holds any more: lost, whatever is founded next."""
+    def unheld(self, but: Machine | None = None) -> set[int]:
+        """The acknowledged writes that no disk, no sound snapshot and no etcd `but` this machine's holds any more:
+        lost, whatever is founded next."""
         logs = _readable(self._data_sets())
+        loose = (machine.loose for machine in self._stage.machines.values() if machine is not but)
+        logs += [files.applied for files in loose if files is not None and files.applied is not None]
         logs += [self.stored[key].log for key in self._stage.sound_snapshots()]
         return set(self.ledger).difference(*(log.writes() for log in logs))
 

@@ -27,6 +27,8 @@ if TYPE_CHECKING:
 EPOCH = datetime(2030, 1, 1, tzinfo=UTC)
 RESTARTED = (0.1, 1.5)
 """Seconds that a supervisor takes to start an agent again, from and to."""
+PURGE = 30.0
+"""Seconds between two of etcd's looks for old files (`purgeFileInterval` in etcdserver/server.go)."""
 
 
 class PowerCut(BaseException):
@@ -112,6 +114,12 @@ class Machine:
     def answers(self) -> bool:
         """Whether its agent does."""
         return self.lives and self.agent is not None and not self.agent.life.halted
+
+    @property
+    def loose(self) -> Files | None:
+        """The data that its etcd has in open files alone."""
+        files = self.process.files if self.process is not None and self.process.up else None
+        return None if any(files in volume.data_sets() for volume in self.volumes.values()) else files
 
     # ------------------------------------------------------------ clocks
 
@@ -234,6 +242,26 @@ class Machine:
         """SIGKILL."""
         if self.process is not None:
             self.stage.end_process(self.process, exit_, words)
+
+    def delete_data(self, *, stamp: bool = False) -> None:
+        """`rm -rf` of `member/`, or of the whole data directory with its `stamp`, under an etcd that is up. That goes
+        on in its open files until it misses its directories."""
+        process, volume = self.process, self.volume
+        if process is None or not process.up:
+            return
+        volume.files, volume.moored = None, False
+        if stamp:
+            volume.wipe()
+
+        def purge() -> None:
+            if self.process is process and self.stalled:
+                self.disturbed = self.stage.loop.time()
+                self.stage.later(1.0, purge)
+            elif self.process is process and not volume.moored:
+                self.stage.judge.misses(self)
+                self.kill_etcd(words="failed to purge snap db file")
+
+        self.stage.later(PURGE - (self.now() - process.since) % PURGE, purge)
 
     def lose_power(self) -> None:
         """Agent and etcd end here and now; what was not synced is lost."""

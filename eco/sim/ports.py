@@ -430,6 +430,7 @@ class Child:
         self._asked = True
         await asyncio.sleep(min(grace, self._machine.lingers + self._stage.rng.uniform(0.02, 1.0)))
         if self._machine.process is process:
+            self._stage.judge.ends(self._machine)
             self._stage.end_process(process, Exit.ASKED, "")
 
     def resume(self) -> None:

@@ -3206,8 +3206,8 @@ FOUND = (
     mutant(
         "found: a stop without a quorum ends an etcd on deleted data unsaved",
         "eco/core/stopping.py",
-        "(view.adrift or savable(view))",
-        "view.adrift",
+        "and unmoored(view)",
+        "and view.adrift",
         "tests/core/test_long_elections.py::test_a_stop_awaits_that_snapshot_through_a_look_without_an_answer_but_not_for_ever",
     ),
     mutant(
