@@ -104,8 +104,8 @@ class Looker:
     goes further than was read."""
     _voters: dict[Id, tuple[str, ...]] = field(default_factory=dict)
     """Their peer URLs, as that etcd has last listed them: where it is slow for a look, those of its start are stale."""
-    _stamped: tuple[int, Disk] | None = field(default=None, repr=False)
-    """The process id of an etcd, and its data directory when that was last seen with a stamp."""
+    _stamped: Disk | None = field(default=None, repr=False)
+    """The data directory of the etcd that runs, when it was last seen with a stamp."""
     _listing: _Listing | None = field(default=None, repr=False)
 
     def heard(self, group: Group) -> None:
@@ -161,7 +161,8 @@ class Looker:
         if isinstance(process, Running):
             process = replace(process, answered=process.pid == self._outgrown)
         bare = isinstance(disk, Known) and disk.value.data is Data.ABSENT
-        if (running and not isinstance(process, Running)) or (busy and not work.busy) or (serves and bare):
+        changed = running and (not isinstance(process, Running) or self.is_loose() != loose)
+        if changed or (busy and not work.busy) or (serves and bare):
             disk = self.look_at_disk()  # what was read before that is not what is there at the end
         o = Observation(
             now=self.world.now(),
@@ -232,23 +233,23 @@ class Looker:
         except (Unavailable, Refused, Corrupt) as trouble:
             return Unknown(str(trouble))
         if not isinstance(process, Running):
+            self._stamped = None
             return Known(disk)
-        disk = self._restamped(disk, process.pid)
+        disk = self._restamped(disk)
         if process.pid == self._outgrown:
             disk = replace(disk, last_term=0, last_index=0, committed=0, peer_urls=self._voters or disk.peer_urls)
         return Known(disk)
 
-    def _restamped(self, disk: Disk, pid: int) -> Disk:
+    def _restamped(self, disk: Disk) -> Disk:
         """A stamp that was deleted with the data under an etcd is written again. That is still the member that it was,
         and without a quorum nothing else tells of which generation its snapshot is."""
+        before = self._stamped
         if disk.stamped:
-            self._stamped = pid, disk
-        elif self._stamped is not None and disk.data is Data.ABSENT:
-            etcd, before = self._stamped
-            if (etcd, before.volume) == (pid, disk.volume):
-                with suppress(Unavailable):
-                    self.world.data.stamp("stamp.again", before.stamp)
-                    return replace(disk, stamp=before.stamp, stamped=True)
+            self._stamped = disk
+        elif before is not None and disk.data is Data.ABSENT and disk.volume == before.volume:
+            with suppress(Unavailable):
+                self.world.data.stamp("stamp.again", before.stamp)
+                return replace(disk, stamp=before.stamp, stamped=True)
         return disk
 
     async def _namesake(self, home: Instance | None) -> Report | None:

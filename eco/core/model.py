@@ -698,7 +698,7 @@ class Running(Struct, frozen=True):
 
     `setup` is what it was started with, None where an agent started it that did not write that down; `renewals` how
     often in a row it was started anew for another setup, each time within a week. One that is `suspended` was stopped
-    by a signal: it takes part in nothing. One that has `answered` this agent has had data, whatever a later look misses.
+    by a signal: it takes part in nothing. One that has `answered` this agent has had data, whatever looks miss.
     """
 
     pid: int

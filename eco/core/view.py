@@ -664,8 +664,9 @@ class View:
 
     def _followed(self, voter: Voter) -> bool:
         """Whether other data of the newest generation lies where the voter's lay, or is to: its node was removed and
-        has joined again, and the roster without the old member was not confirmed yet."""
-        if all(voter.member_id in {other.member_id for other in roster.voters} for roster in self.pending):
+        has joined again, whether or not the roster without the old member was confirmed."""
+        stays = all(voter.member_id in {other.member_id for other in roster.voters} for roster in self.pending)
+        if stays and not self.replaced(voter.member_id):
             return False
         volume, generation, incarnation = self._there(voter.name)
         other = "" not in (incarnation, voter.incarnation) and incarnation != voter.incarnation

@@ -363,6 +363,9 @@ class Chaos:
         stage.put_disks_right()
         for machine in list(stage.machines.values()):
             machine.heal()
+        if stage.provider.desired == 1 and any(machine.loose for machine in stage.machines.values()):
+            stage.provider.desired += 1  # as its alarm asks for
+            self.newcomer()
         stage.healed = stage.struck = stage.loop.time()
         for _ in range(3):
             if self.vanished or any(machine.own_volume != machine.volume.id for machine in stage.machines.values()):

@@ -217,16 +217,18 @@ class Judge:
             self.violated(f"I9: {machine.name} stops an etcd that takes part in a quorum, to {step}")
 
     def misses(self, machine: Machine) -> None:
-        """An etcd ends over its missing directories, which an agent that has looked for a while has made again."""
+        """An etcd ends over its missing directories: an agent that has had a look is to make them again."""
         looked = machine.answers and self._stage.loop.time() - machine.disturbed > NOTICED
         if looked and not machine.volume.trouble:
             self.ends(machine)
 
     def ends(self, machine: Machine) -> None:
         """An etcd ends as its agent has let it: not with the last copy of a write in its open files. An only voter
-        acknowledges more while it is saved."""
-        files = machine.loose
-        if files is None or self._stage.clusters[files.cluster].voters() == [files.member]:
+        acknowledges more while it is saved, and one that has never had a leader streams no snapshot."""
+        files, process = machine.loose, machine.process
+        if files is None or process is None or not process.served:
+            return
+        if self._stage.clusters[files.cluster].voters() == [files.member]:
             return
         if last := self.unheld(but=machine) - self.unheld():
             self.violated(f"I6: {machine.name} ends an etcd that has the last copy of {len(last)} acknowledged writes")

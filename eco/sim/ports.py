@@ -427,10 +427,11 @@ class Child:
         if process is None:
             return
         self._machine.effect("child.stop")
-        self._asked = True
+        self._asked, loose = True, self._machine.loose
         await asyncio.sleep(min(grace, self._machine.lingers + self._stage.rng.uniform(0.02, 1.0)))
         if self._machine.process is process:
-            self._stage.judge.ends(self._machine)
+            if loose is not None:
+                self._stage.judge.ends(self._machine)
             self._stage.end_process(process, Exit.ASKED, "")
 
     def resume(self) -> None:

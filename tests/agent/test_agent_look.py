@@ -2,6 +2,7 @@ from __future__ import annotations
 
 import asyncio
 import gc
+import shutil
 import time
 from typing import TYPE_CHECKING, Any
 
@@ -650,6 +651,24 @@ async def test_an_etcd_whose_database_is_not_the_one_in_its_place_is_adrift(site
     assert View(o).adrift
     assert isinstance(o.disk, Known)
     assert o.disk.value.data is Data.ABSENT
+
+
+@pytest.mark.parametrize("happens", ["all is deleted", "the stamp alone is", "another etcd runs by then"])
+async def test_a_stamp_is_written_again_only_where_it_went_with_the_data_of_this_etcd(site: Site, happens: str) -> None:
+    await site.alive("ab")
+    a, _ = site.nodes.values()
+    await a.look()
+    file = a.directory / "eco" / "stamp.json"
+    stamp = file.read_bytes()
+
+    if happens == "another etcd runs by then":
+        a.child.end(Exit.CRASHED)
+        await a.look()
+        a.child.begin(a.child.member, a.child.cluster)
+    file.unlink() if happens == "the stamp alone is" else shutil.rmtree(a.directory)
+    await a.look()
+
+    assert (file.read_bytes() if file.exists() else None) == (stamp if happens == "all is deleted" else None)
 
 
 async def test_an_etcd_that_opens_its_database_in_the_middle_of_a_look_is_not_adrift(site: Site) -> None:

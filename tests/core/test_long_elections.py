@@ -143,11 +143,13 @@ def test_a_stop_awaits_that_snapshot_through_a_look_without_an_answer_but_not_fo
         memory = settled(o).memory
         return type(tick(memory, replace(o, intent=Intent(stopping_since=o.now - waited)), POLICY).step)
 
-    slow = replace(stranded(), mine=Unknown("no answer"), upkeep=Upkeep(saves=True, saving=True))
+    unborn = replace(stranded(), mine=Unknown("no answer"))
+    slow = replace(unborn, process=replace(RUNNING, answered=True))
     limit = POLICY.stop_patience + POLICY.final_patience
 
     assert [step(o, limit - 1) for o in (stranded(), slow, stranded(("ma", 50)))] == [Hold, Hold, Stop]
     assert step(stranded(), limit) is Stop
+    assert step(unborn, limit - 1) is Stop, "an etcd that has never answered may have no files yet"
 
 
 def test_voters_that_are_known_to_be_lost_are_not_said_to_be_awaited() -> None:

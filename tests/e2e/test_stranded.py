@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 import shutil
 import subprocess
+import sys
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -48,6 +49,17 @@ def strand(fleet: Fleet, how_many: int = 1) -> tuple[list[Node], list[Node]]:
     return stranded, [behind, *rest]
 
 
+def wipe_the_survivor(fleet: Fleet) -> list[Node]:
+    """Cut the power of the followers, which are given, and then delete all that the leader has on its disk."""
+    survivor, rest = fleet.leader(), fleet.followers()
+    fleet.ledger.flowing()
+    power_off(rest)
+    survivor.shows("WAITING_FOR_QUORUM", 30)
+    eventually(lambda: is_between_purges(survivor), PURGE, "its etcd is not about to look")
+    survivor.wipe()
+    return rest
+
+
 def come_back_empty(nodes: list[Node]) -> None:
     destroy(nodes)
     revive(nodes)
@@ -75,6 +87,14 @@ def test_a_sound_disk_that_lags_does_not_come_before_it(new_fleet: Callable[...,
 
     behind.revive()
     come_back_empty(rest)
+
+    nothing_is_lost(fleet)
+
+
+def test_a_survivor_whose_stamp_goes_too_when_the_quorum_is_lost_is_saved(new_fleet: Callable[..., Fleet]) -> None:
+    fleet = new_fleet(extra=QUICK).born()
+
+    come_back_empty(wipe_the_survivor(fleet))
 
     nothing_is_lost(fleet)
 
@@ -172,6 +192,17 @@ def test_authentication_does_not_keep_it_from_being_saved(
     nothing_is_lost(fleet)
 
 
+def test_nor_do_certificates_that_are_deleted_with_it(
+    new_fleet: Callable[..., Fleet], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    fleet = guarded(new_fleet, monkeypatch, Secure)
+
+    come_back_empty(wipe_the_survivor(fleet))
+
+    nothing_is_lost(fleet)
+
+
+@pytest.mark.skipif(sys.platform != "linux", reason="the files of a process are read through /proc")
 def test_one_that_lets_no_agent_in_is_awaited_and_its_database_can_be_copied(
     new_fleet: Callable[..., Fleet], monkeypatch: pytest.MonkeyPatch, tmp_path: Path
 ) -> None:

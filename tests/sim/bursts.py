@@ -24,6 +24,9 @@ KINDS = (
     "waylay",
     "refresh",
     "starve",
+    "uproot",
+    "uproot",
+    "uproot",
 )
 GAPS = (0.0, 0.3, 1.0, 3.0, 8.0, 15.0)
 LASTS = (2.0, 12.0, 40.0, 200.0)
