@@ -337,7 +337,7 @@ eco:
     #free-least: 256Mi
     # How often the leader's agent compares the data of all members. A member that differs from what the
     # majority holds is replaced, and its data is kept aside. Writes wait for a second or two for each Gi
-    # while a member answers. 0: never.
+    # while a member answers. 0: never, but to settle a difference that was found before.
     #compare-interval: 24h
 
   # eco's own log, on standard error.

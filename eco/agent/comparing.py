@@ -36,7 +36,8 @@ SECOND = 2.0
 
 @dataclass
 class Comparing:
-    """Compares every `interval` seconds, 0 for never; `changed` lets the loop look at what came of it."""
+    """Compares every `interval` seconds, 0 for only while data is in doubt: nothing else ends that, and no snapshot is
+    taken of it. `changed` lets the loop look at what came of it."""
 
     api: EtcdApi
     care: Care
@@ -87,7 +88,8 @@ class Comparing:
         level = logging.WARNING if said is Agreement.DIFFERENT else logging.INFO
         told = "The members' data at revision %d: %s."
         log.log(level, told, compared[-1].revision, said.value, extra={"event": "data.compared", "outcome": said.value})
-        self._not_before = self.now() + (self.interval if said is Agreement.SAME else min(self.interval, AGAIN))
+        pause = self.interval or AGAIN
+        self._not_before = self.now() + (pause if said is Agreement.SAME else min(pause, AGAIN))
         self.care.note(compared=compared)
         if said is not Agreement.UNKNOWN:
             self.care.note(suspects=suspects(compared[-1], voters), judges=True, judged_at=self.now())
@@ -95,10 +97,10 @@ class Comparing:
 
     @property
     def _settled(self) -> bool:
-        return self._led is not None and self.now() - self._led >= min(SETTLED, self.interval)
+        return self._led is not None and self.now() - self._led >= min(SETTLED, self.interval or SETTLED)
 
     def _due(self, view: View) -> bool:
-        if not self.interval or len(view.voters) == 1 or self.now() < self._not_before:
+        if not (self.interval or disputed(view)) or len(view.voters) == 1 or self.now() < self._not_before:
             return False
         if not (view.o.upkeep.window or view.corrupt or disputed(view)):
             return False

@@ -232,7 +232,7 @@ class MaintenanceConfig:
     free_least: int = key(Size(0), 256 * MI)
     """Bytes that have to be free, too."""
     compare_interval: float = key(Duration("h", 0.0, YEAR), DAY)
-    """Seconds between two comparisons of the members' data. 0: none."""
+    """Seconds between two comparisons of the members' data. 0: none, but to settle a difference that was found."""
 
 
 @dataclass(frozen=True)

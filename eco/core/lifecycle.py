@@ -305,7 +305,8 @@ def _reseeding(view: View, memory: Memory, policy: Policy, because: str) -> Step
     mine = reseeding.tidy(view) or _renewed(view, policy) or reseeding.freeze(view, because)
     mine = mine or _suspended(view, memory, policy) or adrift.end(view)
     owed = mine or reseeding.outlived(view, memory) or reseeding.lend(view, memory)
-    return owed or reseeding.claim(view, memory, policy)
+    awaited = adrift.stranded(view, Situation.RESEEDING)
+    return owed or (Hold(awaited) if awaited else reseeding.claim(view, memory, policy))
 
 
 def _bereft(view: View, memory: Memory, policy: Policy, because: str) -> Step:

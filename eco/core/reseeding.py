@@ -245,7 +245,8 @@ def _borrowing(view: View, step: Restore, memory: Memory, policy: Policy) -> Ste
 def ahead(view: View, memory: Memory, policy: Policy) -> Step | None:
     """Make a snapshot ready while a leader may still turn up, where no disk is left: a claim finds it done then."""
     why = breach(view)
-    if not why or view.disk is None or view.disk.data is Data.PRESENT or obstacle_to_source(view, memory, policy):
+    in_use = view.disk is None or view.disk.data is Data.PRESENT or isinstance(view.o.process, Running)
+    if not why or in_use or obstacle_to_source(view, memory, policy):
         return None
     source = best(view)
     if not isinstance(source, Snapshot) or _turn(view, source) != view.o.me:

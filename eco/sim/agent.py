@@ -99,7 +99,7 @@ class Agent:
             cautions=Keeper(self._cautions, self._cautioned),
         )
         self.backups = Backups(self.world, Schedule(interval=stage.snapshots_every), Retention(), self.loop.has_news)
-        self.upkeep = Chores(self.world, MAINTENANCE, StageGauges(stage, machine), self.loop.has_news)
+        self.upkeep = Chores(self.world, stage.maintenance, StageGauges(stage, machine), self.loop.has_news)
         self.started_at = self.world.now()
         self.task: asyncio.Task[int] | None = None
 

@@ -223,14 +223,20 @@ class Judge:
             self.ends(machine)
 
     def ends(self, machine: Machine) -> None:
-        """An etcd ends as its agent has let it: not with the last copy of a write in its open files. An only voter
-        acknowledges more while it is saved, and one that has never had a leader streams no snapshot."""
-        files, process = machine.loose, machine.process
-        if files is None or process is None or not process.served:
+        """An etcd ends as its agent has let it: not with the last copy of a write in its open files.
+
+        The limits are those of decision 34: an only voter acknowledges more while it is saved, one that has had no
+        leader streams nothing, a stop has its deadline, and a snapshot may rot.
+        """
+        files, process, agent, policy = machine.loose, machine.process, machine.agent, self._stage.policy
+        if files is None or process is None or agent is None or not process.served:
             return
-        if self._stage.clusters[files.cluster].voters() == [files.member]:
+        stops = agent.loop.intent.stopping_since
+        overdue = stops is not None and machine.now() - stops >= policy.stop_patience + policy.final_patience
+        if overdue or self._stage.clusters[files.cluster].voters() == [files.member]:
             return
-        if last := self.unheld(but=machine) - self.unheld():
+        saved = (stored.log.writes() for stored in self.stored.values())
+        if last := self.unheld(but=machine).difference(self.unheld(), *saved):
             self.violated(f"I6: {machine.name} ends an etcd that has the last copy of {len(last)} acknowledged writes")
 
     def _renewed(self, machine: Machine, cluster: Cluster) -> None:

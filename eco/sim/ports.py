@@ -281,8 +281,9 @@ class StageEtcd(Port):
         """As `EtcdApi.snapshot`."""
         cluster, process = await self._answering(urls)
         applied = cluster.flushed(process)
-        if applied is None:
+        if applied is None and cluster.led(process) is not None:
             raise Unavailable("there is nothing to stream yet")
+        applied = applied or cluster.committed.root  # a real one that answers has applied something
         await self._travel()
         if not self._stage.network.both(self._me, process.machine) or cluster.up(process.files.member) is not process:
             await self._silence(ONE_ANSWER)

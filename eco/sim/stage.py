@@ -27,7 +27,7 @@ from eco.core.model import Exit, Group, Medium, Member
 from eco.core.policy import Policy
 from eco.etcd import ids
 from eco.etcd.install import Version
-from eco.sim.agent import CLUSTER
+from eco.sim.agent import CLUSTER, MAINTENANCE
 from eco.sim.clock import StageLoop
 from eco.sim.database import database, flipped, unpacked
 from eco.sim.disk import Volume
@@ -142,6 +142,8 @@ class Stage:
         self.provider = Provider(self)
         self.etcd = Version(3, 6, 14)
         """The version that machines find when their agents begin."""
+        self.maintenance = MAINTENANCE
+        """What these read in their configuration then."""
         self.machines: dict[str, Machine] = {}
         self.away: dict[str, Volume] = {}
         """Volumes of machines that are not there, and may come back."""

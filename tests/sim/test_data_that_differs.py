@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import TYPE_CHECKING
 
 import pytest
@@ -80,7 +81,8 @@ def test_a_doubt_outlives_the_agent_that_has_compared_and_ends_when_a_person_has
     told("ab", story, snapshots_every=OFTEN)
 
 
-def test_a_doubt_ends_for_all_when_the_members_agree_again() -> None:
+@pytest.mark.parametrize("turned_off", [False, True])
+def test_a_doubt_ends_for_all_when_the_members_agree_again(*, turned_off: bool) -> None:
     async def story(stage: Stage) -> None:
         (odd,) = followers(stage)
         alter(odd)
@@ -88,6 +90,13 @@ def test_a_doubt_ends_for_all_when_the_members_agree_again() -> None:
         await stage.for_seconds(OFTEN)
         before, files = {*stage.snapshots}, odd.volume.files
         assert files is not None
+        if turned_off:
+            stage.maintenance = replace(MAINTENANCE, compare_interval=0.0)
+            for machine in stage.machines.values():
+                machine.kill_agent()
+                await stage.for_seconds(OFTEN)
+            await stage.for_seconds(LONG)
+            assert stage.snapshots.keys() == before
 
         files.altered = False
 

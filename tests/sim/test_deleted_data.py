@@ -10,7 +10,19 @@ from eco.sim.disk import Directory, Volume
 from eco.sim.machine import PURGE
 from eco.sim.stage import Stage, healthy
 from eco.sim.trace import Violation
-from tests.sim.stories import INSTANT, WELL, destroy, followers, founded, generations, leader, serving, told, wipe
+from tests.sim.stories import (
+    INSTANT,
+    WELL,
+    destroy,
+    followers,
+    founded,
+    generations,
+    lasting_learner,
+    leader,
+    serving,
+    told,
+    wipe,
+)
 
 SETTLED = 2 * PURGE + 1
 """Seconds after a birth at which the first snapshot lacks many writes, and no etcd is about to miss its directories."""
@@ -182,6 +194,27 @@ def test_nobody_asks_to_start_an_etcd_anew_on_data_that_is_not_there() -> None:
         assert alone.process is etcd
 
     told("a", story)
+
+
+def test_a_learner_that_is_all_that_is_left_restores_nothing_beside_its_etcd() -> None:
+    """The vetting would refuse it."""
+
+    async def story(stage: Stage) -> None:
+        await stage.for_seconds(SETTLED)
+        learner = await lasting_learner(stage)
+        await stage.for_seconds(20)
+        destroy(stage, "abc")
+        stage.store.recover()
+        stage.provider.desired = 3
+        learner.kill_etcd()
+        await stage.for_seconds(2)
+
+        learner.delete_data()
+
+        await stage.until(lambda _: "d: RESEEDING: my etcd (process" in stage.scene(), PURGE, "it says what it awaits")
+        await recovered(stage, "ef")
+
+    told("abc", story, loses=True)
 
 
 def test_a_removed_voter_that_was_let_in_again_on_its_emptied_disk_is_not_awaited() -> None:
