@@ -138,7 +138,7 @@ eco:
     # certificates; eco's status page has probes for those who have none. 0: none.
     #metrics-port: 2381
 
-    # How much etcd logs: debug, info, warn, error, panic, fatal.
+    # How much etcd logs: debug, info, warn, error, panic, fatal (the same as panic).
     #log-level: info
 
     # Any other flag of etcd, without the dashes: {max-txn-ops: 256, pre-vote: true}. It must be one

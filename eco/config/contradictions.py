@@ -87,6 +87,11 @@ def warnings(eco: Eco, given: Collection[str]) -> Iterator[str]:
         if tls.auto_tls and not tls.own:
             yield f"{_ETCD}.{side}-transport-security.auto-tls has no effect beside cert-file"
     yield from _shut_out(eco.etcd)
+    if eco.etcd.extra_flags.get("enable-v2", "").lower() in {"true", "t", "1"}:
+        yield (
+            "eco.etcd.extra-flags.enable-v2: keys of the v2 API are in no snapshot, and every recovery loses them"
+            " without a word; move those that count to the v3 API"
+        )
     for flag in sorted(set(eco.etcd.extra_flags) - etcd_flags.PASSED):
         yield f"eco.etcd.extra-flags.{flag} is no flag of etcd 3.4 to 3.7, and etcd refuses flags it does not know"
 

@@ -123,7 +123,7 @@ class EtcdConfig:
     metrics_port: int = key(Number(0, 65535), 2381)
     """Port of etcd's own /metrics and /livez, which wants the same certificates as the clients' port. 0: none."""
     log_level: str = key(Word(*_LEVELS, "panic", "fatal"), "info")
-    """How much etcd logs."""
+    """How much etcd logs; fatal is the same as panic, as eco reads what etcd dies of."""
     extra_flags: Mapping[str, str] = table(kinds.extra_flags())
     """Flags handed to etcd as they are, names without dashes in front. Those that eco sets itself are refused."""
     env: Mapping[str, str] = table(kinds.environment())

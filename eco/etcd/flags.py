@@ -224,7 +224,7 @@ def _member(s: EtcdSettings) -> Iterator[tuple[str, str]]:
         "auto-compaction-mode": s.compaction_mode,
         "auto-compaction-retention": s.compaction_retention,
         "max-request-bytes": s.max_request_bytes,
-        "log-level": s.log_level,
+        "log-level": s.log_level.replace("fatal", "panic"),  # else damaged data is not told from any other crash
         "auth-token": s.auth_token,
     }
     for name, value in optional.items():

@@ -59,6 +59,8 @@ _LONGEST_PATH = 90
 """Bytes of a directory in which a socket's path still fits (104 with its name, on macOS)."""
 _LARGEST_ANSWER = 8 << 20
 _APPLIED = re.compile(rb"^etcd_server_proposals_applied_total (\S+)$", re.MULTILINE)
+_WORK = re.compile(rb"^etcd_mvcc_(?:range|put|delete|txn)_total \S+$", re.MULTILINE)
+"""These move with every entry. The applied index moves once for a megabyte of them, which may take hours."""
 
 
 class Applying(Struct, frozen=True):
@@ -136,7 +138,7 @@ def _sockets(data: Path) -> Iterator[Path]:
 async def _applied(process: Process, socket: Path, log: Path, until: int, progress: Callable[[int], None]) -> None:
     """Wait until the entry is applied."""
     loop = asyncio.get_running_loop()
-    reached, deadline = -1, loop.time() + START
+    reached, worked, deadline = -1, None, loop.time() + START
     while reached < until:
         if process.returncode is not None:
             exit_, words = end(process.returncode, log)
@@ -147,25 +149,27 @@ async def _applied(process: Process, socket: Path, log: Path, until: int, progre
             raise fault(f"etcd cannot apply the log: {words}")
         if loop.time() > deadline:
             raise Unavailable(f"etcd has not applied its log in time: it is at index {max(reached, 0)} of {until}")
-        index = await _index(socket)
-        if index is not None and index > reached:
-            reached, deadline = index, loop.time() + STALL
+        metrics = await _metrics(socket)
+        applied = _APPLIED.search(metrics)
+        index, work = (int(float(applied[1])), _WORK.findall(metrics)) if applied else (reached, worked)
+        if (index, work) != (reached, worked):
+            worked, deadline = work, loop.time() + STALL
+        if index > reached:
+            reached = index
             progress(index)
         else:
             await asyncio.sleep(_PAUSE)
 
 
-async def _index(socket: Path) -> int | None:
-    """The applied index by etcd's metrics; None while it does not answer."""
+async def _metrics(socket: Path) -> bytes:
+    """What etcd tells of itself; nothing while it does not answer."""
     try:
         async with asyncio.timeout(_ANSWER):
             reader, writer = await asyncio.open_unix_connection(str(socket), limit=_LARGEST_ANSWER)
             try:
                 writer.write(b"GET /metrics HTTP/1.0\r\nHost: copy\r\n\r\n")
-                answer = await reader.read(-1)
+                return await reader.read(-1)
             finally:
                 writer.close()
     except (OSError, TimeoutError):
-        return None
-    match = _APPLIED.search(answer)
-    return int(float(match.group(1))) if match else None
+        return b""

@@ -9,7 +9,7 @@ from __future__ import annotations
 from functools import partial
 from typing import TYPE_CHECKING, TypeAlias
 
-from eco.core.model import Exit, Presence
+from eco.core.model import Exit, Medium, Presence
 from eco.etcd.install import Version
 from eco.sim.disk import SYNC, Volume
 from eco.sim.impatience import insist
@@ -286,15 +286,30 @@ def starve(chaos: Chaos, machine: Machine, dice: random.Random, lasts: float) ->
 def late(chaos: Chaos, machine: Machine, dice: random.Random, lasts: float) -> None:
     """Reboot, and mount the volume only later: an empty directory of the root disk is there until then."""
     del dice
+    if chaos.stage.provider.medium is Medium.EPHEMERAL:
+        return
     right = machine.volume
     machine.mount(machine.volumes.get(f"root-{machine.name}") or Volume(f"root-{machine.name}"))
     chaos.later(lasts, lambda: machine.remount(right))
 
 
+def cover(chaos: Chaos, machine: Machine, dice: random.Random, lasts: float) -> None:
+    """As `late`, and without a reboot when the volume is mounted at last: an etcd may run below it by then."""
+    right = machine.volume
+    late(chaos, machine, dice, lasts + STAYS)
+
+    def mount() -> None:
+        if right in machine.volumes.values():
+            machine.disturb("its volume is mounted")
+            machine.volume = right
+
+    chaos.later(lasts, mount)
+
+
 def exchange(chaos: Chaos, machine: Machine, dice: random.Random, lasts: float) -> None:
     """Reboot two machines with each other's volumes, and put that right later."""
     others = [m for m in chaos.stage.machines.values() if m is not machine]
-    if not others:
+    if not others or chaos.stage.provider.medium is Medium.EPHEMERAL:
         return
     other = dice.choice(others)
     one, two = machine.volume, other.volume
@@ -542,6 +557,25 @@ def claims(chaos: Chaos, machine: Machine, dice: random.Random, lasts: float) ->
     chaos.stage.provider.claims = True
 
 
+def deferring(chaos: Chaos, machine: Machine, dice: random.Random, lasts: float) -> None:
+    """Let a change of members that no majority takes at once stay in the leader's log, to be made later or never."""
+    del machine, dice, lasts
+    chaos.stage.defers = True
+
+
+def ephemeral(chaos: Chaos, machine: Machine, dice: random.Random, lasts: float) -> None:
+    """Let no disk outlive a stop of its agent, as the provider says."""
+    del machine, dice, lasts
+    chaos.stage.provider.medium = Medium.EPHEMERAL
+
+
+def watchers(chaos: Chaos, machine: Machine, dice: random.Random, lasts: float) -> None:
+    """Let every etcd wait for clients that watch when it is to stop."""
+    del machine, dice, lasts
+    for each in chaos.stage.machines.values():
+        each.lingers = 7.0
+
+
 def reclaim(chaos: Chaos, machine: Machine, dice: random.Random, lasts: float) -> None:
     """Delete its volumes; it reboots under its name, with a new one."""
     del dice, lasts
@@ -697,10 +731,25 @@ COMMON: dict[str, Strike] = {
 """What any plan draws from. One more here is another plan for every seed."""
 HABITS = (claims, any_names, impatient)
 """What is so from the beginning of a play, or not at all."""
+CLIMATES = (deferring, ephemeral, watchers)
+"""More of that, for plays of another kind."""
 MISHAPS = (bereave, orphan, strand)
 """Losses of the quorum after which the best that is left is not to be had for a while."""
 FAULTS: dict[str, Strike] = COMMON | {
     strike.__name__: strike
-    for strike in (*HABITS, reclaim, decimate, waylay, starve, refresh, unreadable, unreadable_old, uproot, *MISHAPS)
+    for strike in (
+        *HABITS,
+        reclaim,
+        decimate,
+        waylay,
+        starve,
+        refresh,
+        unreadable,
+        unreadable_old,
+        uproot,
+        cover,
+        *CLIMATES,
+        *MISHAPS,
+    )
 }
 """Every fault by its name."""

@@ -142,6 +142,8 @@ class Stage:
         self.provider = Provider(self)
         self.etcd = Version(3, 6, 14)
         """The version that machines find when their agents begin."""
+        self.defers = False
+        """As `Cluster.defers`, of those that begin from now on."""
         self.maintenance = MAINTENANCE
         """What these read in their configuration then."""
         self.machines: dict[str, Machine] = {}
@@ -408,6 +410,7 @@ class Stage:
                 broken=self.judge.violated,
                 panics=lambda process: self.end_process(process, Exit.DAMAGED, "conflict with committed entry"),
                 now=self.loop.time,
+                defers=self.defers,
             )
             cluster.generation = next((n for n, c in self.judge.charters.items() if c.cluster_id == cluster_id), 0)
             self.clusters[cluster_id] = cluster

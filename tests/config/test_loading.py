@@ -125,6 +125,13 @@ def test_that_no_snapshots_are_taken_is_said(desk: Desk) -> None:
     assert warning.startswith("eco.snapshot.interval is 0, so that no snapshots are taken but those you ask for")
 
 
+@pytest.mark.parametrize(("value", "said"), [("true", True), ("1", True), ("false", False)])
+def test_keys_that_no_snapshot_holds_are_warned_of(desk: Desk, value: str, *, said: bool) -> None:
+    warnings = desk.surprises(desk.with_line(f"extra-flags: {{enable-v2: {value}}}", "etcd"))
+
+    assert any("keys of the v2 API are in no snapshot" in warning for warning in warnings) is said
+
+
 def test_a_patience_that_is_never_needed_is_said(desk: Desk) -> None:
     (warning,) = desk.surprises(desk.with_line("recovery-patience: 1m"))
 

@@ -7,6 +7,7 @@ import shutil
 import subprocess
 import sys
 import tempfile
+import time
 from collections import Counter
 from contextlib import suppress
 from functools import partial
@@ -838,6 +839,26 @@ async def test_a_second_start_finds_no_socket_of_the_first(bench: Bench) -> None
             await replay.replay(Path(short), 0, binaries=strict, progress=reached.append)
 
     assert reached
+
+
+async def test_a_log_that_is_slow_to_apply_is_not_taken_for_one_that_is_stuck(
+    bench: Bench, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """etcd tells its applied index once for a megabyte of entries, however long they take."""
+    (server,) = bench.cluster(1, UNWRITTEN)
+    unchanged = {"key": b"q/", "range_end": b"q0", "target": "MOD", "result": "LESS", "mod_revision": 1000}
+    async with serving([server], bench.client):
+        for part in range(50):
+            puts = [{"request_put": {"key": f"q/{part}/{number}".encode()}} for number in range(100)]
+            await bench.stored.call(server, "KV.Txn", "TxnRequest", success=puts)
+        began = time.monotonic()
+        while time.monotonic() - began < 6:
+            put = {"request_put": {"key": b"slow"}}
+            await bench.stored.call(server, "KV.Txn", "TxnRequest", compare=[unchanged] * 10, success=[put])
+        server.kill()
+    monkeypatch.setattr(replay, "STALL", 2.0)
+
+    assert (await bench.extract(server.directory / "member")).how is How.WHOLE
 
 
 async def test_an_etcd_that_writes_no_log_unless_it_syncs_is_left_to_sync(bench: Bench) -> None:

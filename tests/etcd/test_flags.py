@@ -73,6 +73,10 @@ def test_a_plain_start_says_who_and_where_and_keeps_etcd_strict() -> None:
     }
 
 
+def test_etcd_is_never_so_quiet_that_it_does_not_say_what_it_panics_over() -> None:
+    assert flags(argv(of("3.6.14"), replace(SETTINGS, log_level="fatal")))["log-level"] == "panic"
+
+
 def test_only_a_first_start_names_a_cluster() -> None:
     first, later = flags(argv(of("3.6.14"), SETTINGS, FOUNDING)), flags(argv(of("3.6.14"), SETTINGS))
 
