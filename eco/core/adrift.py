@@ -23,24 +23,17 @@ if TYPE_CHECKING:
     from eco.core.view import View
 
 
-def unmoored(view: View) -> bool:
-    """Whether my etcd may miss its directories, and has to be kept from ending over that. Without a quorum only if it
-    can be saved: a recovery would await it for ever."""
-    return view.adrift or _savable(view)
-
-
 def loose(view: View) -> Running | None:
     """My etcd, where it runs without data in my data directory."""
     process, absent = view.o.process, view.disk is not None and view.disk.data is Data.ABSENT
     return process if absent and isinstance(process, Running) else None
 
 
-def _savable(view: View) -> bool:
-    """Whether a snapshot of such an etcd could be stored under its generation. One that has never answered may not have
-    made its files yet; but one that is suspended looks for them as soon as it goes on."""
-    process, registered = loose(view), view.disk is not None and view.disk.stamp.registry_id != ""
-    lived = process is not None and (view.mine is not None or process.answered or process.suspended)
-    return lived and registered and view.o.upkeep.saves
+def unmoored(view: View) -> bool:
+    """Whether my etcd may miss its directories, and has to be kept from ending over that. One that has never answered
+    may not have made them yet; but one that is suspended looks for them as soon as it goes on."""
+    process = loose(view)
+    return view.adrift or (process is not None and (view.mine is not None or process.answered or process.suspended))
 
 
 def next_to_go(view: View) -> Id:
@@ -56,8 +49,9 @@ def next_to_go(view: View) -> Id:
 def unsaved(view: View, memory: Memory) -> bool:
     """Whether I am to take a snapshot now: the voters with data on a disk are no quorum, and I am the first without;
     or no quorum serves, and my etcd does not tell at this look that all it has applied is saved."""
-    if _savable(view) and not view.quorum_seen and not view.covered:
-        return not (_rescued(view) or _goes_on(view, memory))
+    if unmoored(view) and not view.quorum_seen and not view.covered:
+        registered = view.disk is not None and view.disk.stamp.registry_id != ""
+        return registered and view.o.upkeep.saves and not (_rescued(view) or _goes_on(view, memory))
     mine, saved, since = _adrift(view), view.o.upkeep.saved, memory.adrift_since
     if not mine or mine[0].id != view.my_id or since is None or not view.o.upkeep.saves:
         return False

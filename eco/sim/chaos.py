@@ -363,10 +363,8 @@ class Chaos:
         stage.put_disks_right()
         for machine in list(stage.machines.values()):
             machine.heal()
-        if stage.provider.desired == 1 and any(machine.loose for machine in stage.machines.values()):
-            stage.provider.desired += 1  # as its alarm asks for
-            self.newcomer()
         stage.healed = stage.struck = stage.loop.time()
+        await self._see_to_open_files()
         for _ in range(3):
             if self.vanished or any(machine.own_volume != machine.volume.id for machine in stage.machines.values()):
                 await stage.for_seconds(OPERATOR)
@@ -375,6 +373,22 @@ class Chaos:
         await stage.until(self._ended, DEADLINE, "well again")
         await stage.for_seconds(5.0)
         await stage.until(_looked_after, DEADLINE + MAINTENANCE.compare_interval, "backed up, and alike", every=5.0)
+
+    async def _see_to_open_files(self) -> None:
+        """A person does as the alarms of etcds on deleted data say: gives an only voter a second, and ends one of which
+        no snapshot can be stored."""
+        stage = self.stage
+        if not any(machine.loose for machine in stage.machines.values()):
+            return
+        await stage.for_seconds(OPERATOR)
+        for machine in [each for each in stage.machines.values() if each.loose]:
+            stamp, process = machine.volume.stamp, machine.process
+            if process is not None and stage.clusters[process.files.cluster].led(process) is not None:
+                stage.provider.desired = max(stage.provider.desired, 2)
+                self.newcomer()
+            elif not stage.snapshots_every or stamp is None:
+                machine.disturb("a person ends its etcd")
+                machine.kill_etcd()
 
     def _ended(self, stage: Stage) -> bool:
         staying = [name for name, m in stage.machines.items() if m.presence.value == "present"]

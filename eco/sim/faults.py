@@ -286,17 +286,14 @@ def starve(chaos: Chaos, machine: Machine, dice: random.Random, lasts: float) ->
 def late(chaos: Chaos, machine: Machine, dice: random.Random, lasts: float) -> None:
     """Reboot, and mount the volume only later: an empty directory of the root disk is there until then."""
     del dice
-    if chaos.stage.provider.medium is Medium.EPHEMERAL:
-        return
-    right = machine.volume
-    machine.mount(machine.volumes.get(f"root-{machine.name}") or Volume(f"root-{machine.name}"))
+    right = _unmounted(chaos, machine)
     chaos.later(lasts, lambda: machine.remount(right))
 
 
 def cover(chaos: Chaos, machine: Machine, dice: random.Random, lasts: float) -> None:
     """As `late`, and without a reboot when the volume is mounted at last: an etcd may run below it by then."""
-    right = machine.volume
-    late(chaos, machine, dice, lasts + STAYS)
+    del dice
+    right = _unmounted(chaos, machine)
 
     def mount() -> None:
         if right in machine.volumes.values():
@@ -304,6 +301,14 @@ def cover(chaos: Chaos, machine: Machine, dice: random.Random, lasts: float) -> 
             machine.volume = right
 
     chaos.later(lasts, mount)
+
+
+def _unmounted(chaos: Chaos, machine: Machine) -> Volume:
+    """Reboot without the volume, which is given. An ephemeral one is never late."""
+    right = machine.volume
+    if chaos.stage.provider.medium is not Medium.EPHEMERAL:
+        machine.mount(machine.volumes.get(f"root-{machine.name}") or Volume(f"root-{machine.name}"))
+    return right
 
 
 def exchange(chaos: Chaos, machine: Machine, dice: random.Random, lasts: float) -> None:
@@ -564,7 +569,7 @@ def deferring(chaos: Chaos, machine: Machine, dice: random.Random, lasts: float)
 
 
 def ephemeral(chaos: Chaos, machine: Machine, dice: random.Random, lasts: float) -> None:
-    """Let no disk outlive a stop of its agent, as the provider says."""
+    """Let the provider say that no disk outlives a stop of its agent."""
     del machine, dice, lasts
     chaos.stage.provider.medium = Medium.EPHEMERAL
 

@@ -226,14 +226,15 @@ class Judge:
         """An etcd ends as its agent has let it: not with the last copy of a write in its open files.
 
         The limits are those of decision 34: an only voter acknowledges more while it is saved, one that has had no
-        leader streams nothing, a stop has its deadline, and a snapshot may rot.
+        leader streams nothing, a stop awaits neither a person nor for ever, and a snapshot may rot.
         """
         files, process, agent, policy = machine.loose, machine.process, machine.agent, self._stage.policy
         if files is None or process is None or agent is None or not process.served:
             return
         stops = agent.loop.intent.stopping_since
         overdue = stops is not None and machine.now() - stops >= policy.stop_patience + policy.final_patience
-        if overdue or self._stage.clusters[files.cluster].voters() == [files.member]:
+        unsavable = stops is not None and (not self._stage.snapshots_every or machine.volume.stamp is None)
+        if overdue or unsavable or self._stage.clusters[files.cluster].voters() == [files.member]:
             return
         saved = (stored.log.writes() for stored in self.stored.values())
         if last := self.unheld(but=machine).difference(self.unheld(), *saved):

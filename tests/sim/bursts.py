@@ -11,7 +11,7 @@ from msgspec.structs import replace
 
 from eco.sim import chaos
 from eco.sim.chaos import GROWN, Chaos, Fault, Plan
-from eco.sim.faults import COMMON, MISHAPS
+from eco.sim.faults import CLIMATES, COMMON, MISHAPS
 from eco.sim.stage import seeded
 from tests.sim import plays
 
@@ -27,9 +27,13 @@ KINDS = (
     "uproot",
     "uproot",
     "uproot",
+    "cover",
+    "cover",
 )
 GAPS = (0.0, 0.3, 1.0, 3.0, 8.0, 15.0)
 LASTS = (2.0, 12.0, 40.0, 200.0)
+SNAPSHOTS = (60.0, 60.0, 60.0, 300.0, 0.0)
+"""Seconds between two; 0 for none."""
 
 
 def drawn(seed: int) -> Plan:
@@ -40,7 +44,16 @@ def drawn(seed: int) -> Plan:
     for kind in (first, *dice.choices(KINDS, k=dice.randint(2, 5))):
         faults.append(Fault(at, kind, dice.randrange(1 << 30), dice.choice(LASTS)))
         at += dice.choice(GAPS)
-    return replace(chaos.drawn(seed), faults=tuple(faults), snapshots_every=60.0, healing=True, length=0.0)
+    long, every = chaos.drawn(seed), dice.choice(SNAPSHOTS)
+    return replace(
+        long,
+        policy=long.policy if every else replace(long.policy, final_patience=0.0),
+        habits=(*long.habits, *(Fault(0.0, each.__name__, 0, 0.0) for each in CLIMATES if dice.random() < 0.4)),
+        faults=tuple(faults),
+        snapshots_every=every,
+        healing=True,
+        length=0.0,
+    )
 
 
 GAME = plays.Game(drawn, Chaos)

@@ -12,6 +12,7 @@ from eco.sim.stage import Stage, healthy
 from eco.sim.trace import Violation
 from tests.sim.stories import (
     INSTANT,
+    LONG,
     WELL,
     destroy,
     followers,
@@ -68,6 +69,22 @@ def test_the_only_survivor_is_saved_although_no_quorum_has_seen_it_so(*, stamp: 
         await recovered(stage, "de")
 
     told("abc", story)
+
+
+def test_without_snapshots_it_is_kept_alive_for_a_person() -> None:
+    async def story(stage: Stage) -> None:
+        survivor = leader(stage)
+        await stage.for_seconds(SETTLED)
+        etcd = survivor.process
+        destroy(stage, [each.name for each in followers(stage)])
+
+        survivor.delete_data()
+        await stage.for_seconds(LONG)
+
+        assert survivor.process is etcd
+        assert "keep a copy and end it" in stage.scene()
+
+    told("abc", story, snapshots_every=0.0)
 
 
 def test_an_empty_volume_that_is_mounted_over_it_does_not_get_its_stamp() -> None:
