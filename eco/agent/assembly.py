@@ -106,7 +106,7 @@ def _world(
     archive = Archive(config.store, config.cluster, KeyFiles.configured(config.snapshot.encryption))
     credentials = _own(config, registry, data)
     child = EtcdProcess(data.path, on_exit=wake)
-    speaking = Speaking(me, config.etcd, child.look)
+    speaking = Speaking(me, config.etcd, child.look, lambda: left_behind(data.path / "eco" / "tls") != Transport())
     tools = EtcdTools(binaries, round(config.etcd.election_timeout * 1000), tuple(config.etcd.extra_flags.items()))
     world = World(
         me=me,

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from contextlib import suppress
 from typing import TYPE_CHECKING
 
 from eco.core.model import Running
@@ -16,13 +17,15 @@ if TYPE_CHECKING:
 
 
 class Speaking:
-    """What follows from the last look. `process` tells of my etcd at this moment."""
+    """What follows from the last look. `process` tells of my etcd at this moment; `kept` whether there are
+    certificates for members on my disk, or raises `OSError`."""
 
-    def __init__(self, me: str, etcd: EtcdConfig, process: Callable[[], Process]) -> None:
+    def __init__(self, me: str, etcd: EtcdConfig, process: Callable[[], Process], kept: Callable[[], bool]) -> None:
         self._me = me
         self._clients = etcd.client_transport_security.enabled
         self._peers = etcd.peer_transport_security.enabled
         self._process = process
+        self._kept = kept
         self._clear: frozenset[str] = frozenset()
         self.members = Speech(self._peers, self._peers)
         """How my etcd speaks with members, when it is started."""
@@ -30,7 +33,8 @@ class Speaking:
     def seen(self, o: Observation) -> None:
         """A new look, of which nothing but this is decided yet."""
         view = view_of(o)
-        self.members = among_members(view, self.members, wanted=self._peers)
+        with suppress(OSError):  # as before, then
+            self.members = among_members(view, self.members, wanted=self._peers, kept=self._peers or self._kept())
         self._clear = frozenset(name for name, report in view.reports.items() if report.clear)
 
     def with_client_of(self, name: str) -> str:

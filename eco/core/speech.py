@@ -31,18 +31,21 @@ class Speech(NamedTuple):
     certificates: bool
 
 
-def among_members(view: View, before: Speech, *, wanted: bool) -> Speech:
-    """How my etcd is to speak now, where TLS is `wanted` in the end; as `before` while nothing can be known."""
+def among_members(view: View, before: Speech, *, wanted: bool, kept: bool = False) -> Speech:
+    """How my etcd is to speak now, where TLS is `wanted` in the end; as `before` while nothing can be known. Where it
+    is not wanted, certificates may be `kept` on my disk: without any, no etcd listens over TLS."""
     urls = _urls(view)
     if not urls:
         lived = view.disk is None or view.disk.data is not Data.ABSENT
         return before if lived else Speech(wanted, wanted)
-    secure = {member for member, theirs in urls.items() if any(url.startswith("https:") for url in theirs)}
+    secure = _secure(urls)
+    crashed = view.my_id in urls and not isinstance(view.o.process, Running)
     if not wanted:
-        return Speech(secure=False, certificates=secure - {view.my_id} != set())
+        # While others serve, they can list me anew.
+        stays = crashed and kept and view.my_id in secure and view.theirs is None
+        return Speech(secure=stays, certificates=stays or secure - {view.my_id} != set())
     if view.my_id in secure or secure == urls.keys():
         return Speech(secure=True, certificates=True)
-    crashed = view.my_id in urls and not isinstance(view.o.process, Running)
     understood = all(report is not None and report.equipped for report in view.fellows.values())
     return Speech(secure=understood and not crashed, certificates=True)
 
@@ -54,6 +57,10 @@ def _urls(view: View) -> Mapping[Id, tuple[str, ...]]:
     if view.disk is not None and view.disk.peer_urls:
         return view.disk.peer_urls
     return {member.id: member.peer_urls for member in view.cluster.members} if view.cluster is not None else {}
+
+
+def _secure(urls: Mapping[Id, tuple[str, ...]]) -> set[Id]:
+    return {member for member, theirs in urls.items() if any(url.startswith("https:") for url in theirs)}
 
 
 def in_force(o: Observation) -> Setup | None:

@@ -40,6 +40,15 @@ def equipped(o: Observation, names: str) -> Observation:
     return replace(o, peers=peers)
 
 
+def dark(secure: str) -> Observation:
+    """No etcd runs, and my database lists these members with TLS."""
+    o = observation(World(Lies.MINE, Runs.STOPPED, Book.CONFIRMED, PEERS))
+    assert isinstance(o.disk, Known)
+    urls = {f"m{name}": (f"{'https' if name in secure else 'http'}://10.0.0.{name}:2380",) for name in "abc"}
+    disk = replace(o.disk.value, peer_urls=urls)
+    return replace(o, disk=Known(disk), peers=equipped(running, "bc").peers, theirs=Unknown("nobody serves"))
+
+
 @pytest.mark.parametrize(
     ("secure", "ready", "speech"),
     [
@@ -61,18 +70,26 @@ def test_a_member_listens_over_tls_when_all_others_can_call_it_and_stays_with_th
 def test_on_the_way_back_it_keeps_its_certificates_while_another_is_called_with_them(
     secure: str, speech: Speech
 ) -> None:
-    assert among_members(View(listed(running, secure)), SECURE, wanted=False) == speech
+    assert among_members(View(listed(running, secure)), SECURE, wanted=False, kept=True) == speech
 
 
-@pytest.mark.parametrize(("scheme", "speech"), [("http", EQUIPPED), ("https", SECURE)])
-def test_after_a_power_cut_every_etcd_listens_as_the_others_will_call_it(scheme: str, speech: Speech) -> None:
+@pytest.mark.parametrize(("secure", "speech"), [("", EQUIPPED), ("abc", SECURE)])
+def test_after_a_power_cut_every_etcd_listens_as_the_others_will_call_it(secure: str, speech: Speech) -> None:
     """All configurations say TLS, and all etcds would have certificates: the list in the databases counts."""
-    dark = observation(World(Lies.MINE, Runs.STOPPED, Book.CONFIRMED, PEERS))
-    assert isinstance(dark.disk, Known)
-    urls = {f"m{name}": (f"{scheme}://10.0.0.{name}:2380",) for name in "abc"}
-    dark = replace(dark, disk=Known(replace(dark.disk.value, peer_urls=urls)), peers=equipped(running, "bc").peers)
+    assert among_members(View(dark(secure)), SECURE, wanted=True) == speech
 
-    assert among_members(View(dark), SECURE, wanted=True) == speech
+
+@pytest.mark.parametrize(("secure", "speech"), [("abc", SECURE), ("a", SECURE), ("bc", EQUIPPED), ("", CLEAR)])
+def test_after_a_power_cut_on_the_way_back_the_list_decides_as_well(secure: str, speech: Speech) -> None:
+    assert among_members(View(dark(secure)), CLEAR, wanted=False, kept=True) == speech
+
+
+def test_it_starts_in_clear_text_where_no_certificate_is_left_or_others_serve() -> None:
+    alone = dark("abc")
+    beside_others = replace(alone, theirs=running.mine)
+
+    assert not among_members(View(alone), CLEAR, wanted=False, kept=False).secure
+    assert not among_members(View(beside_others), CLEAR, wanted=False, kept=True).secure
 
 
 def test_a_newborn_does_as_it_is_configured_and_who_knows_nothing_as_before() -> None:

@@ -15,6 +15,7 @@ import pytest
 from tests.e2e.gateway import JUDGE, Etcd, NoAnswerError, shown
 from tests.e2e.harness import Fleet, merged
 from tests.e2e.patience import eventually
+from tests.e2e.recovery import power_off
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
@@ -271,3 +272,32 @@ def test_a_cluster_goes_back_to_clear_text_while_it_serves(fleet: Fleet) -> None
     assert client.failed == []
     fleet.healthy(within=30)
     assert fleet.ids() == ids
+
+
+def on_the_way_back(new_fleet: Callable[..., Fleet]) -> Fleet:
+    """Its members call each other over TLS, its files say clear text, and no agent has read them yet."""
+
+    def peers(*, secure: bool) -> dict[str, Any]:
+        return {"etcd": {"peer-transport-security": {"auto-tls": secure}}}
+
+    fleet = new_fleet(kind=PlainFleet, extra=peers(secure=True))
+    fleet.start()
+    eventually(lambda: lets_in(fleet, None) == [True] * 3, 90, "all serve")
+    assert schemes(fleet, None) == ["https"] * 3
+    for node in fleet.nodes.values():
+        node.extra = merged(node.extra, peers(secure=False))
+        fleet.configure(node)
+    return fleet
+
+
+def test_a_cluster_finds_together_after_a_power_cut_on_the_way_back_to_clear_text(
+    new_fleet: Callable[..., Fleet],
+) -> None:
+    fleet = on_the_way_back(new_fleet)
+
+    power_off(fleet.nodes.values())
+    fleet.start()
+
+    fleet.healthy(within=60)
+    eventually(lambda: schemes(fleet, None) == ["http"] * 3, ALL, "members speak clear text", explain=fleet.picture)
+    fleet.healthy(within=60)
