@@ -141,8 +141,15 @@ def _world(
 
 def _own(config: Config, registry: Registry, data: EtcdDirectory) -> Credentials | None:
     """The certificates of auto-tls."""
-    if not config.etcd.own_tls:
-        return None
+    return _made(config, registry, data) if config.etcd.own_tls else None
+
+
+def spare(config: Config, registry: Registry, data: EtcdDirectory) -> Credentials | None:
+    """Those that a node may need all the same where members are to speak clear text (`eco.agent.borrowing`)."""
+    return None if config.etcd.peer_transport_security.enabled else _made(config, registry, data)
+
+
+def _made(config: Config, registry: Registry, data: EtcdDirectory) -> Credentials:
     whose = Identity(config.cluster, Role.NODE, config.provider.me)
     return Credentials(data.path / "eco" / "tls", registry, whose, Wish.configured(config.tls))
 

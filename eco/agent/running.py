@@ -21,8 +21,9 @@ from msgspec.structs import replace
 from eco import __version__
 from eco.agent import address, cautions, signing, watchdog
 from eco.agent.access import Access
-from eco.agent.assembly import assemble, common_name, names
+from eco.agent.assembly import assemble, common_name, names, spare
 from eco.agent.backup import Backups, policies
+from eco.agent.borrowing import Borrowing
 from eco.agent.certificates import Certificates, brought
 from eco.agent.claiming import GRACE
 from eco.agent.journal import BEGINS, Journal
@@ -161,6 +162,7 @@ class Agent:
         self._final_patience = config.policy.final_patience
         self._listen = config.listen_address
         self._names = partial(names, config)
+        self._borrowing = Borrowing(spare(config, self._shared.registry, self._data), self._names, self._loop.wake)
 
     async def run(self, told: Sequence[int] = ()) -> int:
         """Live until told to stop, until I have left, or until I am listed at another address; the exit code."""
@@ -197,7 +199,7 @@ class Agent:
         try:
             async with asyncio.TaskGroup() as tasks:
                 chores = [self._backups.run(), *self._upkeep.run(), self._access.run(), self._certificates.run()]
-                chores += [self._notices.run(), self._sealing.run()]
+                chores += [self._notices.run(), self._sealing.run(), self._borrowing.run()]
                 chores.append(signing.keep(self._jwt, self._shared, self._at_home, self._is_complete))
                 if self._world.credentials is not None:
                     chores.append(self._world.credentials.run(self._loop.wake))
@@ -374,7 +376,9 @@ class Agent:
             mine.seen(o)
         self._access.seen(o)
         self._sealing.seen(o)
-        beside = (self._loop, self._upkeep, self._access, self._sealing, self._certificates, self._notices)
+        self._borrowing.seen(o)
+        secrets = (self._sealing, self._certificates, self._borrowing)
+        beside = (self._loop, self._upkeep, self._access, *secrets, self._notices)
         self._page = compose(
             o,
             decision,

@@ -50,6 +50,13 @@ def among_members(view: View, before: Speech, *, wanted: bool, kept: bool = Fals
     return Speech(secure=understood and not crashed, certificates=True)
 
 
+def still_secure(view: View) -> list[str]:
+    """The peers that are listed with TLS, and whose agents I hear: those that are to keep it speak it, too, and a node
+    that alone is configured without it does not hear them."""
+    secure = _secure(_urls(view))
+    return sorted(name for name, report in view.reports.items() if report.member_id in secure)
+
+
 def _urls(view: View) -> Mapping[Id, tuple[str, ...]]:
     """How the members are called, as the list says that etcd goes by."""
     if isinstance(view.o.process, Running) and view.cluster is not None:

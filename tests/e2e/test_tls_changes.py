@@ -15,7 +15,7 @@ import pytest
 from tests.e2e.gateway import JUDGE, Etcd, NoAnswerError, shown
 from tests.e2e.harness import Fleet, merged
 from tests.e2e.patience import eventually
-from tests.e2e.recovery import power_off
+from tests.e2e.recovery import destroy, power_off
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
@@ -299,5 +299,20 @@ def test_a_cluster_finds_together_after_a_power_cut_on_the_way_back_to_clear_tex
     fleet.start()
 
     fleet.healthy(within=60)
+    eventually(lambda: schemes(fleet, None) == ["http"] * 3, ALL, "members speak clear text", explain=fleet.picture)
+    fleet.healthy(within=60)
+
+
+def test_a_node_that_lost_its_disk_joins_on_the_way_back_to_clear_text(new_fleet: Callable[..., Fleet]) -> None:
+    fleet = on_the_way_back(new_fleet)
+    a, b, c = fleet.nodes.values()
+    fleet.expect_panics("cannot fetch cluster info")  # etcd may be faster than its certificate
+
+    destroy([c])
+    a.kill_agent()
+    b.kill_agent()
+    c.revive()
+
+    fleet.healthy(within=90)
     eventually(lambda: schemes(fleet, None) == ["http"] * 3, ALL, "members speak clear text", explain=fleet.picture)
     fleet.healthy(within=60)
