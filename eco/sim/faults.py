@@ -299,6 +299,8 @@ def cover(chaos: Chaos, machine: Machine, dice: random.Random, lasts: float) -> 
         if right in machine.volumes.values():
             machine.disturb("its volume is mounted")
             machine.volume = right
+            if machine.agent is not None:  # no real provider names the directory below, as that of the stage has
+                machine.agent.loop.looker.forget("it is being asked again")
 
     chaos.later(lasts, mount)
 

@@ -10,7 +10,7 @@ import pytest
 from msgspec.structs import replace
 
 from eco.core.decision import Decision, Memory, Situation
-from eco.core.model import Cluster, Data, Intent, Running, Setup, Stopped
+from eco.core.model import Cluster, Intent, Join, Running, Setup, Stopped
 from eco.core.policy import Policy
 from eco.core.setups import objection, renewals, rest
 from eco.core.sight import Known, Unknown
@@ -129,10 +129,11 @@ def test_the_leader_lets_its_followers_find_out_that_they_are_to_be_restarted_be
 
 
 def test_who_must_not_be_restarted_leaves_its_turn_to_others_and_asks_again_later() -> None:
-    """Its data was deleted under its etcd, say."""
+    """Its stamp tells of a join, say."""
     o = outdated(observation(mine_is_due))
     assert isinstance(o.disk, Known)
-    o = replace(o, disk=Known(replace(o.disk.value, data=Data.ABSENT)))
+    stamp = replace(o.disk.value.stamp, join=Join(1, "token", "c1", "md", ()))
+    o = replace(o, disk=Known(replace(o.disk.value, stamp=stamp)))
     first = settled(o)
     assert first.refused
 
