@@ -59,6 +59,7 @@ def contradictions(eco: Eco, given: Collection[str]) -> Iterator[Finding]:
     if eco.tls.passphrase_file and (fault := _unreadable(eco.tls.passphrase_file)):
         yield Finding((_LOCK,), str(eco.tls.passphrase_file), fault)
     yield from _access(eco.etcd)
+    yield from _learners(eco.etcd)
     yield from _places(eco)
     yield from _addresses(eco)
 
@@ -185,6 +186,12 @@ def _security(tls: TransportSecurity, at: str) -> Iterator[Finding]:
     for path, file in ((cert, tls.cert_file), (key, tls.key_file), (authority, tls.trusted_ca_file)):
         if file and (fault := _unreadable(file)):
             yield Finding((path,), str(file), fault)
+
+
+def _learners(etcd: EtcdConfig) -> Iterator[Finding]:
+    if etcd.extra_flags.get("max-learners") == "0":
+        hint = "lets nobody in, as every member begins as a learner; leave it out"
+        yield Finding((f"{_ETCD}.extra-flags.max-learners",), "0", hint)
 
 
 def _access(etcd: EtcdConfig) -> Iterator[Finding]:

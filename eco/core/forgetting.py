@@ -64,16 +64,17 @@ def gathering(view: View, memory: Memory, policy: Policy) -> str:
     forgotten nothing, nor has one whose end I have seen.
     """
     cold = isinstance(view.o.process, Stopped) and view.o.process.exit is None
-    if view.quorum_seen or not cold or leaderless(view, memory) >= policy.start_patience:
+    overdue = leaderless(view, memory) - policy.start_patience
+    if view.quorum_seen or not cold or overdue >= policy.first_election:
         return ""
-    led = (r for r in view.kin if r.serving and r.leader != view.my_id)
+    led = (r for r in view.kin if overdue < 0 and r.serving and r.leader != view.my_id)
     if view.disk is not None and any(r.last_index < view.disk.committed for r in led):
         return "a peer says that it serves, and may lack what my data has: its etcd is asked first"
     if view.grown:
         return ""
     voters = view.known_sets[-1]
     left = [v for v in voters if view.evidence(v) not in LOST]
-    if _unheard(view).intersection(v.member_id for v in left):
+    if overdue < 0 and _unheard(view).intersection(v.member_id for v in left):
         return "not every voter answers yet, and they may have more than my data does"
     reach = {v: view.logs[v.member_id] for v in left if v.member_id in view.logs}
     if _is_early(view, voters, [v for v in reach if reach[v] < max(reach.values())]):

@@ -23,7 +23,7 @@ class Policy(Struct, frozen=True):
     leader_agent_patience: float = 30.0
     """The leader's agent may be silent this long before leadership is moved to a live agent."""
     start_patience: float = 3.0
-    """How long a cold start waits for every voter to answer, and for the longest log to lead."""
+    """How long a cold start waits for every voter to answer."""
     stop_patience: float = 20.0
     """A stopping node waits this long for its turn, then stops."""
     ticket_patience: float = 5.0
@@ -58,3 +58,9 @@ class Policy(Struct, frozen=True):
     """For how long they have to."""
     upgrade_snapshot: float = 1800.0
     """How old the newest snapshot may be before another version of etcd is started."""
+
+    @property
+    def first_election(self) -> float:
+        """How much longer than `start_patience` a cold start waits for the longest log to lead: five election timeouts,
+        for its etcd's start and two elections of the longest kind."""
+        return self.leaderless / 2

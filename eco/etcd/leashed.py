@@ -44,7 +44,7 @@ async def leashed(argv: Sequence[str], *, place: Path, log: Path, bulk: str = ""
         process = await asyncio.create_subprocess_exec(
             *(sys.executable, "-I", "-S", leash.__file__, bulk, *argv),
             cwd=place,
-            env={**environment(os.environ), "ETCDCTL_API": "3"},
+            env={**environment(os.environ), "ETCDCTL_API": "3", "GOTRACEBACK": "single"},  # no panic ends in a signal
             stdin=asyncio.subprocess.PIPE,
             stdout=out,
             stderr=out,

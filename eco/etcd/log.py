@@ -22,8 +22,8 @@ if TYPE_CHECKING:
 LARGEST = 16 << 20
 """Bytes at which the log is moved to `<name>.1`; the one before is dropped."""
 
-TAIL = 64 << 10
-"""Bytes of the end that can hold last words."""
+TAIL = 1 << 20
+"""Bytes of the end that can hold last words. Go's stacks follow them: some 600 bytes for each processor, and more."""
 
 _BLOCK = 1 << 20
 

@@ -132,6 +132,13 @@ def test_keys_that_no_snapshot_holds_are_warned_of(desk: Desk, value: str, *, sa
     assert any("keys of the v2 API are in no snapshot" in warning for warning in warnings) is said
 
 
+def test_a_cluster_that_nobody_could_join_is_refused(desk: Desk) -> None:
+    (problem,) = desk.problems(desk.with_line("extra-flags: {max-learners: 0}", "etcd"))
+
+    assert "max-learners" in problem
+    assert "lets nobody in" in problem
+
+
 def test_a_patience_that_is_never_needed_is_said(desk: Desk) -> None:
     (warning,) = desk.surprises(desk.with_line("recovery-patience: 1m"))
 

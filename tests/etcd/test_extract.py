@@ -764,7 +764,10 @@ async def test_a_tail_that_etcd_dies_of_is_dropped_and_reported(each: Bench) -> 
     assert "etcd cannot apply the log" in extracted.because
 
 
-async def test_what_was_acknowledged_before_a_committed_entry_that_etcd_dies_of_is_kept(each: Bench) -> None:
+async def test_what_was_acknowledged_before_a_committed_entry_that_etcd_dies_of_is_kept(
+    each: Bench, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setenv("GOTRACEBACK", "crash")  # Go would end a panic with a signal, as if somebody had killed it
     member = await killed(each, 3, UNWRITTEN)
     log = appended(member, DEADLY, committed=True)
 

@@ -724,6 +724,14 @@ def test_a_log_that_cannot_be_trimmed_stays_as_it_is(tmp_path: Path) -> None:
     assert path.stat().st_size > LARGEST
 
 
+def test_last_words_are_found_before_the_stacks_of_many_processors(tmp_path: Path) -> None:
+    log = Log(tmp_path / "etcd.log", None)
+
+    (tmp_path / "etcd.log").write_bytes(b"panic: invalid database\n" + (b"stack\n" * 100) * 512)
+
+    assert log.last().startswith(b"panic")
+
+
 def test_last_words_are_those_of_this_start(tmp_path: Path) -> None:
     path = tmp_path / "etcd.log"
     path.write_bytes(b"an earlier etcd\n")

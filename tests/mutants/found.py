@@ -2160,8 +2160,8 @@ FOUND = (
     mutant(
         "found: a cold start awaits nobody",
         "eco/core/forgetting.py",
-        ">= policy.start_patience",
-        ">= 0",
+        "overdue < 0 and _unheard",
+        "False and _unheard",
         "tests/sim/test_lost_tails.py::test_who_comes_back_a_moment_after_the_others_is_heard[2.0]",
     ),
     mutant(
@@ -3293,5 +3293,12 @@ FOUND = (
         "stays and not self.replaced(voter.member_id)",
         "stays",
         "tests/sim/test_deleted_data.py::test_a_removed_voter_that_was_let_in_again_on_its_emptied_disk_is_not_awaited",
+    ),
+    mutant(
+        "found: the longest log is given no time for its election",
+        "eco/core/forgetting.py",
+        ">= policy.first_election",
+        ">= 0",
+        "tests/sim/test_lost_tails.py::test_the_longest_log_leads_although_it_does_not_know_what_was_committed[0-2.5-1.0]",
     ),
 )

@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING
 
 import pytest
 
+from eco.core.policy import Policy
 from eco.sim import stage as staging
 from eco.sim.stage import healthy
 from tests.sim.plays import copied
@@ -48,20 +49,28 @@ def test_who_comes_back_a_moment_after_the_others_is_heard(late: float) -> None:
     told("abc", story)
 
 
+@pytest.mark.parametrize(("late", "timeout"), [(0.0, 1.0), (2.5, 1.0), (0.0, 5.0)])
 @pytest.mark.parametrize("throw", range(6))
-def test_the_longest_log_leads_although_it_does_not_know_what_was_committed(throw: int) -> None:
+def test_the_longest_log_leads_although_it_does_not_know_what_was_committed(
+    throw: int, late: float, timeout: float, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """Its election takes its time, however `late` it has come, and whatever the election `timeout` is."""
+
     async def story(stage: Stage) -> None:
         lacking, whole = await lose_a_tail(stage)
+        monkeypatch.setattr(staging, "FIRST_ELECTION", (timeout, 2 * timeout))
         files, shorter = (stage.machines[name].volume.files for name in (whole, lacking[1]))
         assert files is not None
         assert shorter is not None
         files.applied = shorter.applied
 
-        on(stage)
+        on(stage, lacking)
+        await stage.for_seconds(late)
+        on(stage, whole)
 
         await stage.until(healthy("abc"), WELL, "well")
 
-    told("abc", story, throw=throw)
+    told("abc", story, throw=throw, policy=Policy(leaderless=10 * timeout))
 
 
 @pytest.mark.parametrize("throw", range(3))
