@@ -49,12 +49,12 @@ class Borrowing:
     def seen(self, o: Observation) -> None:
         """A new look."""
         view = view_of(o)
-        secure = still_secure(view) if self._spare is not None and not view.serving else []
+        bare = isinstance(o.setup, Known) and not is_equipped(o.setup.value)
+        secure = still_secure(view) if self._spare is not None and bare and not view.serving else []
         self._since = self._since if self._secure else o.now
         self._secure, self._now = secure, o.now
         signs = view.registry is not None and view.registry.authority > 0
-        bare = isinstance(o.setup, Known) and not is_equipped(o.setup.value)
-        self._lacking = o.instance if secure and signs and bare else None
+        self._lacking = o.instance if secure and signs else None
         if self._lacking is not None:
             self._woken.set()
 
@@ -77,6 +77,7 @@ class Borrowing:
 
         try:
             await self._spare.begin(self._names(self._lacking), lived=False, elder=named)
+            self._spare.laid_out(peers=True)  # the disk may have been wiped since the last one
         except (Unavailable, Refused, Corrupt, ConfigError) as trouble:
             log.warning("No certificate to call %s with: %s.", elder, str(trouble).rstrip("."))
         else:
@@ -86,7 +87,7 @@ class Borrowing:
         """What a person should know."""
         if not self._secure or self._now - self._since < PATIENCE:
             return ()
-        lack = f"my etcd does not serve, and may lack a certificate to call {listed(self._secure)} over TLS"
+        lack = f"my etcd does not serve, and lacks a certificate to call {listed(self._secure)} over TLS"
         # The members first: they give a registry its authority back, where a newcomer might make another.
         way_out = "write `peer-transport-security` back on every node, newcomers last, until all members serve"
         return (f"{lack}, which the configuration has no more: {way_out}",)

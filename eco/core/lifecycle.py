@@ -88,7 +88,7 @@ def _leave(view: View, memory: Memory, policy: Policy, _because: str) -> Step:
     """While it waits to go, it does what the others may be waiting for, as if it stayed."""
     step = stopping.leave(view, memory, policy)
     if not isinstance(step, Hold) or view.o.intent.stopping_since is not None:
-        return step
+        return _stamped_meanwhile(view, step)
     row, because = classify(view, memory, policy, TABLE[1:])
     otherwise = row.choose(view, memory, policy, because)
     return otherwise if _is_owed(view, otherwise) else step
@@ -107,7 +107,14 @@ def _is_owed(view: View, step: Step) -> bool:
 
 
 def _stop(view: View, memory: Memory, policy: Policy, _because: str) -> Step:
-    return stopping.stop(view, memory, policy)
+    return _stamped_meanwhile(view, stopping.stop(view, memory, policy))
+
+
+def _stamped_meanwhile(view: View, step: Step) -> Step:
+    """No snapshot of what etcd still holds is stored without a stamp, and none is put back on another volume, or by a
+    new agent. In place of a wait only, which has its end whatever comes of this."""
+    mine = _own(view) if view.adrift and not view.foreign and isinstance(step, Hold) else None
+    return mine if isinstance(mine, Enrol) else step
 
 
 def _chartered(view: View, _memory: Memory, _policy: Policy, _because: str) -> Step:
@@ -359,7 +366,7 @@ TABLE: tuple[Row, ...] = (
         situation.stopping,
         _stop,
         "waits for its turn, hands leadership over, stops etcd and exits",
-        (MoveLeader, Stop),
+        (Enrol, MoveLeader, Stop),
         "etcd, peers",
     ),
     Row(Situation.PAUSED, situation.paused, _hold, "watches and reports; etcd is untouched", (), "nothing"),

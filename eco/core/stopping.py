@@ -48,13 +48,19 @@ def _stop(view: View, memory: Memory, policy: Policy) -> Step:
     if not isinstance(view.o.process, Running):
         return Stop("told to stop; etcd does not run", then_exit=True)
     waited = _waited(view)
-    if memory.unsaved and unmoored(view) and waited < policy.stop_patience + policy.final_patience:
-        return Hold("told to stop, but my data is in open files alone, which end with etcd: a snapshot comes first")
+    if saving := _saving(view, memory, policy, waited):
+        return saving
     if not view.serving:
         return _unserving(view, memory, policy)
     if waited >= policy.stop_patience:
         return Stop(f"told to stop {waited:.0f} s ago; waiting no longer for a turn", then_exit=True)
     return _as_leader(view, memory, policy) if view.leading else _as_follower(view, waited, policy)
+
+
+def _saving(view: View, memory: Memory, policy: Policy, waited: float) -> Hold | None:
+    if memory.unsaved and unmoored(view) and waited < policy.stop_patience + policy.final_patience:
+        return Hold("told to stop, but my data is in open files alone, which end with etcd: a snapshot comes first")
+    return None
 
 
 def _waited(view: View) -> float:
@@ -244,7 +250,8 @@ def _leave(view: View, memory: Memory, policy: Policy) -> Step:
     waited = view.o.now - asked if asked is not None else 0.0
     if final and waited >= policy.leave_patience and not detained(view):
         stays = f"; {why}: my member stays on etcd's list" if (why := unremovable(view)) else ""
-        return Stop(f"asked to leave {waited:.0f} s ago; waiting no longer to be removed{stays}", then_exit=True)
+        because = f"asked to leave {waited:.0f} s ago; waiting no longer to be removed{stays}"
+        return _saving(view, memory, policy, waited) or Stop(because, then_exit=True)
     if view.leading:
         heir = successor(view)
         if heir is not None:

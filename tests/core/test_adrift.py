@@ -6,9 +6,9 @@ from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
 
-from eco.core.model import Data, Intent, Upkeep
+from eco.core.model import Data, Intent, Stamp, Upkeep
 from eco.core.sight import Known
-from eco.core.steps import Hold, MoveLeader, RemoveMember, Stop, WriteRoster
+from eco.core.steps import Enrol, Hold, MoveLeader, RemoveMember, Stop, WriteRoster
 from eco.core.vetting import vet
 from eco.core.view import View
 from tests.core.test_renewal import POLICY, WELL, alone, leader, mine_is_due, settled, without
@@ -25,6 +25,15 @@ def deleted(world: World, names: str, saved: float | None = None) -> Observation
     disk = Known(replace(o.disk.value, data=Data.ABSENT)) if "a" in names else o.disk
     peers = {n: Known(replace(r.value, adrift=n in names)) for n, r in o.peers.items() if isinstance(r, Known)}
     return replace(o, disk=disk, peers=peers, upkeep=Upkeep(saves=True, saved=saved))
+
+
+def emptied_and_stopping(waited: float, *, leaves: bool = False) -> Observation:
+    """The only member's stamp has gone with its data, and it was told to stop so many seconds ago."""
+    o = deleted(alone, "a")
+    assert isinstance(o.disk, Known)
+    disk = replace(o.disk.value, stamp=Stamp(name="a", incarnation="new", nonce="new"), cluster_id="")
+    since = o.now - waited
+    return replace(o, disk=Known(disk), intent=Intent(stopping_since=since, leaving_since=since if leaves else None))
 
 
 def gone(o: Observation) -> set[str]:
@@ -76,6 +85,22 @@ def test_a_snapshot_is_taken_once_where_too_few_have_their_data_on_a_disk() -> N
     o = deleted(mine_is_due, "ab")
     assert settled(deleted(mine_is_due, "ab", saved=o.now - 501)).memory.unsaved
     assert not settled(deleted(mine_is_due, "ab", saved=o.now - 500)).memory.unsaved
+
+
+def test_who_has_lost_its_stamp_too_writes_it_again_while_it_waits_to_stop() -> None:
+    """No snapshot is stored without a generation. A stamp that cannot be written holds no stop up."""
+    for leaves in (False, True):
+        assert isinstance(settled(emptied_and_stopping(1, leaves=leaves), seconds=1).step, Enrol)
+        assert isinstance(settled(emptied_and_stopping(200, leaves=leaves), seconds=1).step, Stop)
+
+
+def test_no_stamp_is_written_by_the_records_of_another_owner() -> None:
+    o = emptied_and_stopping(1)
+    assert isinstance(o.registry, Known)
+    assert isinstance(o.group, Known)
+    theirs, ours = replace(o.registry.value, owner="theirs"), replace(o.group.value, identity="ours")
+
+    assert isinstance(settled(replace(o, registry=Known(theirs), group=Known(ours)), seconds=1).step, Hold)
 
 
 def test_a_lone_member_is_saved_before_it_stops_and_not_awaited_for_ever() -> None:

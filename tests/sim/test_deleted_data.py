@@ -134,6 +134,39 @@ def test_a_stop_without_a_quorum_awaits_the_snapshot(*, stamp: bool) -> None:
     told("abc", story)
 
 
+def test_all_whose_volumes_are_taken_away_as_they_are_told_to_stop_are_saved() -> None:
+    async def story(stage: Stage) -> None:
+        await stage.for_seconds(SETTLED)
+        machines = list(stage.machines.values())
+
+        for machine in machines:
+            machine.volume = Volume(f"root-{machine.name}")
+            machine.volumes = {machine.volume.id: machine.volume}
+            machine.stop_agent()
+        await stage.until(lambda _: not any(machine.agent for machine in machines), WELL, "stopped")
+
+        assert not stage.judge.unheld()
+
+    told("abc", story)
+
+
+def test_a_survivor_that_leaves_gives_its_snapshot_as_long_as_one_that_only_stops() -> None:
+    async def story(stage: Stage) -> None:
+        await stage.for_seconds(SETTLED)
+        survivor = leader(stage)
+        destroy(stage, [each.name for each in followers(stage)])
+        stage.store.upload = stage.policy.leave_patience + 5
+
+        survivor.presence = Presence.LEAVING
+        survivor.delete_data()
+        survivor.stop_agent()
+        await stage.until(lambda _: survivor.agent is None, WELL, "stopped")
+
+        assert not stage.judge.unheld()
+
+    told("abc", story)
+
+
 def test_an_etcd_that_is_too_slow_for_every_look_is_kept_from_ending_all_the_same() -> None:
     async def story(stage: Stage) -> None:
         await stage.for_seconds(SETTLED)
