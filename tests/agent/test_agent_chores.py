@@ -423,9 +423,9 @@ async def test_data_that_is_deleted_under_a_running_etcd_wakes_the_loop(site: Si
 
 
 @pytest.mark.parametrize("saves", [True, False])
-@pytest.mark.parametrize(("answers", "suspended"), [(True, False), (False, True), (False, False)])
-async def test_without_a_quorum_the_directories_are_made_again_for_an_etcd_that_has_started_and_can_be_saved(
-    site: Site, *, answers: bool, suspended: bool, saves: bool
+@pytest.mark.parametrize("etcd", ["answers", "has answered", "is suspended", "starts"])
+async def test_without_a_quorum_the_directories_are_made_again_for_an_etcd_that_has_started(
+    site: Site, etcd: str, *, saves: bool
 ) -> None:
     """It ends when it misses them, and one that was suspended looks for them as soon as it goes on."""
     await site.alive("abc")
@@ -437,11 +437,12 @@ async def test_without_a_quorum_the_directories_are_made_again_for_an_etcd_that_
     o = await a.look()
     assert View(o).mine is not None
     assert not View(o).serving
-    o = replace(o, process=replace(o.process, suspended=suspended), mine=o.mine if answers else Unknown("silent"))
+    process = replace(o.process, suspended=etcd == "is suspended", answered=etcd == "has answered")
+    o = replace(o, process=process, mine=o.mine if etcd == "answers" else Unknown("silent"))
 
     await write(a, records_of(a), o)
 
-    assert (a.directory / "member" / "wal").is_dir() == (saves and (answers or suspended))
+    assert (a.directory / "member" / "wal").is_dir() == (etcd != "starts")
 
 
 async def test_an_etcd_that_does_not_run_has_no_pulse(site: Site) -> None:
