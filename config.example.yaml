@@ -145,7 +145,7 @@ eco:
     # that your etcd knows. Those that eco sets itself, or that would lose data, are refused.
     #extra-flags: {}
 
-    # Environment variables for etcd: {GOMEMLIMIT: 6GiB}. ETCD_… are refused: they are flags.
+    # Variables for etcd and its tools: {GOMEMLIMIT: 6GiB}. ETCD_… are refused: they are flags.
     #env: {}
 
     # Users and roles in etcd. As soon as anything stands here, etcd's authentication is on, and

@@ -70,7 +70,7 @@ def assemble(config: Config, wake: Callable[[], None]) -> tuple[World, EtcdDirec
     Raises `Unavailable` (another agent runs here, no etcd, a directory or certificate that cannot be
     used) and `ConfigError` (flags this etcd does not know); then nothing was made, or is let go of.
     """
-    binaries = install.find(str(config.etcd.binary) if config.etcd.binary else None)
+    binaries = install.find(config.etcd.binary, config.etcd.env.items())
     if problems := unknown_flags(config, binaries.version):
         raise ConfigError(problems)
     registry = Registry(config.store, config.cluster, config.provider.me)

@@ -76,7 +76,7 @@ def _etcd(config: Config) -> str:
     from eco.etcd import install  # noqa: PLC0415
 
     try:
-        binaries = install.find(str(config.etcd.binary) if config.etcd.binary else None)
+        binaries = install.find(config.etcd.binary, config.etcd.env.items())
     except Unavailable as fault:
         return f"none is on this machine, so that extra-flags were not checked: {fault}"
     if problems := unknown_flags(config, binaries.version):

@@ -44,7 +44,7 @@ def path(config: ConfigOption = DEFAULT) -> None:
     """
     named = configuration(config).etcd.binary if exists(config) else None
     try:
-        binaries = find(str(named) if named else None)
+        binaries = find(named)
     except EcoError as fault:
         fail(str(fault))
     say(str(binaries.etcd))

@@ -51,7 +51,9 @@ def plan(
     """
     try:
         settings = configuration(config)
-        target = str(Version.parse(version)) if version else str(find(str(settings.etcd.binary or "") or None).version)
+        target = str(
+            Version.parse(version) if version else find(settings.etcd.binary, settings.etcd.env.items()).version
+        )
         survey = asyncio.run(_asked(settings))
     except ValueError as fault:
         raise typer.BadParameter(str(fault), param_hint="VERSION") from fault

@@ -127,7 +127,7 @@ class EtcdConfig:
     extra_flags: Mapping[str, str] = table(kinds.extra_flags())
     """Flags handed to etcd as they are, names without dashes in front. Those that eco sets itself are refused."""
     env: Mapping[str, str] = table(kinds.environment())
-    """Environment variables for etcd, beside those of the agent. ETCD_* are refused: they are flags."""
+    """Environment variables for etcd and its tools, beside those of the agent. ETCD_* are refused: they are flags."""
     init_acl: AclConfig = section(AclConfig)
     """Users and roles, and what they may do."""
     jwt_auth_token_config: JwtConfig = section(JwtConfig)

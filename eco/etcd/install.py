@@ -26,7 +26,7 @@ from eco.etcd.durable import Durable
 from eco.etcd.flags import environment
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator, Sequence
+    from collections.abc import Callable, Iterable, Iterator, Sequence
 
 DEFAULT = "3.6.14"
 """The version that is installed unless another one is asked for."""
@@ -35,6 +35,9 @@ RELEASES = "https://github.com/etcd-io/etcd/releases/download"
 """Where etcd's maintainers publish, one directory a version."""
 
 REMEDY = "run `eco etcd install`, or install the distribution's package (etcd-server on Debian, etcd elsewhere)"
+
+Variables = tuple[tuple[str, str], ...]
+"""Of an environment: names with their values."""
 
 
 class Version(NamedTuple):
@@ -73,12 +76,14 @@ class Version(NamedTuple):
 
 
 class Binaries(Struct, frozen=True):
-    """The programs of one etcd, by absolute path. Debian's etcd 3.4 has no etcdutl."""
+    """The programs of one etcd, by absolute path. Debian's etcd 3.4 has no etcdutl. `variables` are those that were
+    configured for them: without these they may not run at all, or not in the memory that there is."""
 
     etcd: Path
     etcdctl: Path | None
     etcdutl: Path | None
     version: Version
+    variables: Variables = ()
 
     @property
     def restorer(self) -> Path | None:
@@ -89,20 +94,20 @@ class Binaries(Struct, frozen=True):
 # ---------------------------------------------------------------- finding
 
 
-def find(configured: str | None) -> Binaries:
+def find(configured: Path | str | None, variables: Iterable[tuple[str, str]] = ()) -> Binaries:
     """The etcd to run: the configured one (a path to the program or its directory), else that in the directory
     `ECO_ETCD_BIN_DIR`, else the first good one of PATH and eco's cache.
 
     Raises `Unavailable` with what was wrong with each and what to do.
     """
-    named = configured or os.environ.get("ECO_ETCD_BIN_DIR")
+    named, variables = configured or os.environ.get("ECO_ETCD_BIN_DIR"), tuple(variables)
     if named:
         path = Path(named).expanduser().absolute()
-        return _identify(path / "etcd" if os.path.isdir(path) else path)  # noqa: PTH112 - never raises
+        return _identify(path / "etcd" if os.path.isdir(path) else path, variables)  # noqa: PTH112 - never raises
     faults = []
     for candidate in _candidates():
         try:
-            return _identify(candidate)
+            return _identify(candidate, variables)
         except Unavailable as fault:
             faults.append(str(fault))
     raise Unavailable("; ".join(faults) or f"no etcd was found in PATH or {cache()}: {REMEDY}")
@@ -136,11 +141,11 @@ def _preference(home: Path) -> tuple[bool, Version]:
     return home.name == DEFAULT, Version.parse(home.name)
 
 
-def _identify(etcd: Path) -> Binaries:
-    version = _version(etcd)
+def _identify(etcd: Path, variables: Variables = ()) -> Binaries:
+    version = _version(etcd, variables)
     if version.objection:
         raise Unavailable(f"{version.objection} ({etcd}): {REMEDY}")
-    return Binaries(etcd, _sibling(etcd, "etcdctl"), _sibling(etcd, "etcdutl"), version)
+    return Binaries(etcd, _sibling(etcd, "etcdctl"), _sibling(etcd, "etcdutl"), version, variables)
 
 
 def _sibling(etcd: Path, name: str) -> Path | None:
@@ -151,7 +156,7 @@ def _sibling(etcd: Path, name: str) -> Path | None:
     return Path(elsewhere).absolute() if elsewhere else None
 
 
-def _version(etcd: Path) -> Version:
+def _version(etcd: Path, variables: Variables) -> Version:
     """Which version the program says it is. Remembered, because asking takes 50 ms."""
     try:
         status = etcd.stat()
@@ -162,7 +167,7 @@ def _version(etcd: Path) -> Version:
     key = f"{etcd}:{status.st_mtime_ns}:{status.st_size}"
     with suppress(KeyError, ValueError):
         return Version.parse(known[key])
-    version = _ask(etcd)
+    version = _ask(etcd, variables)
     others = {name: value for name, value in known.items() if not name.startswith(f"{etcd}:")}
     with suppress(OSError):  # a read-only home costs those 50 ms at each start, no more
         _replace(memory, json.dumps({**others, key: str(version)}))
@@ -184,8 +189,8 @@ def _replace(path: Path, text: str) -> None:
     fresh.replace(path)
 
 
-def _ask(etcd: Path) -> Version:
-    env = environment(os.environ)
+def _ask(etcd: Path, variables: Variables = ()) -> Version:
+    env = environment(os.environ) | dict(variables)
     try:
         told = subprocess.run(  # noqa: S603 - the program we are asked to run
             [etcd, "--version"], capture_output=True, text=True, errors="replace", env=env, timeout=20, check=False

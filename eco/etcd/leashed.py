@@ -25,6 +25,7 @@ if TYPE_CHECKING:
     from pathlib import Path
 
     from eco.core.model import Exit
+    from eco.etcd.install import Variables
 
 _REAPED = 10.0
 _LAST_WORDS = 4 << 20
@@ -34,17 +35,21 @@ _ERROR = re.compile(r"^Error: (.*)", re.MULTILINE)
 
 
 @asynccontextmanager
-async def leashed(argv: Sequence[str], *, place: Path, log: Path, bulk: str = "") -> AsyncIterator[Process]:
+async def leashed(
+    argv: Sequence[str], *, place: Path, log: Path, variables: Variables = (), bulk: str = ""
+) -> AsyncIterator[Process]:
     """Run it in the directory `place`, its output alone in `log`; it is gone afterwards, and when we are.
-    `bulk` is a pattern, below `place`, for a large file that it is to write without being in anybody's way.
+    `variables` go beside the agent's. `bulk` is a pattern, below `place`, for a large file that it is to write without
+    being in anybody's way.
 
     Raises `Unavailable` when it cannot be run.
     """
+    ours = {"ETCDCTL_API": "3", "GOTRACEBACK": "single"}  # no panic ends in a signal
     with explained(log), log.open("wb") as out:
         process = await asyncio.create_subprocess_exec(
             *(sys.executable, "-I", "-S", leash.__file__, bulk, *argv),
             cwd=place,
-            env={**environment(os.environ), "ETCDCTL_API": "3", "GOTRACEBACK": "single"},  # no panic ends in a signal
+            env=environment(os.environ) | dict(variables) | ours,
             stdin=asyncio.subprocess.PIPE,
             stdout=out,
             stderr=out,

@@ -90,7 +90,8 @@ async def replay(
     """
     log = data / "etcd.log"
     with _sockets(data) as place:
-        async with leashed(_argv(binaries, data, applying), place=place, log=log) as process:
+        argv = _argv(binaries, data, applying)
+        async with leashed(argv, place=place, log=log, variables=binaries.variables) as process:
             await _applied(process, place / "metrics:1", log, until, progress)
 
 

@@ -34,7 +34,7 @@ if TYPE_CHECKING:
 
     from eco.core.model import Id
     from eco.etcd.bolt import Database
-    from eco.etcd.install import Binaries
+    from eco.etcd.install import Binaries, Variables
 
 BUMP = 1_000_000_000
 """By how much a revision is raised: more than any cluster writes between two snapshots (etcd's own advice)."""
@@ -94,7 +94,7 @@ async def restore(  # noqa: PLR0913 - whose data it becomes has that many parts
     Raises `Corrupt` when the database is not one, and `Unavailable` when the tool, the disk or time is
     in the way.
     """
-    durable, order = Durable(on_effect), _Order(_tool(binaries), into)
+    durable, order = Durable(on_effect), _Order(_tool(binaries), into, binaries.variables)
     await in_thread("clearing", durable.clear, "restore", into)
     before, size = await in_thread("reading the database", _before, db, order.excerpt)
     if not draft:
@@ -144,10 +144,11 @@ def _tool(binaries: Binaries) -> Path:
 
 
 class _Order(Struct, frozen=True):
-    """The tool, and the directory that it works in."""
+    """The tool, the directory that it works in, and the variables that it is given."""
 
     tool: Path
     into: Path
+    variables: Variables
 
     @property
     def excerpt(self) -> Path:
@@ -178,8 +179,9 @@ class _Order(Struct, frozen=True):
     async def ran(self, *flags: str) -> int:
         """Run the tool to its end, and give its exit status."""
         words = (str(self.tool), "snapshot", "restore", self.excerpt.name, "--skip-hash-check", "--data-dir=data")
+        tool = leashed((*words, *flags), place=self.into, log=self.log, variables=self.variables)
         try:
-            async with leashed((*words, *flags), place=self.into, log=self.log) as process, asyncio.timeout(LONG):
+            async with tool as process, asyncio.timeout(LONG):
                 return await process.wait()
         except TimeoutError:
             raise Unavailable(f"{self.tool} has taken {LONG:g} seconds: the disk stands still, perhaps") from None

@@ -34,7 +34,8 @@ async def rewrite(binaries: Binaries, data: Path) -> None:
         raise Unavailable(f"neither etcdutl nor etcdctl lies beside {binaries.etcd}, and nothing else does it")
     log, database = data / LOG, data / MEMBER / DATABASE
     with explained(database), database.open("r+b") as old:
-        async with leashed((str(tool), "defrag", f"--data-dir={data}"), place=data, log=log, bulk=NEW) as process:
+        argv = (str(tool), "defrag", f"--data-dir={data}")
+        async with leashed(argv, place=data, log=log, variables=binaries.variables, bulk=NEW) as process:
             code = await process.wait()
         if code:
             sweep(data)

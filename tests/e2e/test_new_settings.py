@@ -5,9 +5,13 @@ from __future__ import annotations
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+import pytest
+
 from eco.etcd import wal
+from tests.e2e.harness import merged
 from tests.e2e.patience import eventually
-from tests.e2e.recovery import QUICK
+from tests.e2e.processes import etcd_binary
+from tests.e2e.recovery import QUICK, append_alone, check_no_loss, destroy, newest, others, recovered
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
@@ -111,3 +115,23 @@ def test_a_flag_that_etcd_refuses_stays_with_the_first_and_is_mended(trio: Fleet
     )
     trio.healthy(within=20)
     assert trio.ids() == ids
+
+
+@pytest.mark.long
+def test_an_etcd_that_needs_its_variables_has_them_in_a_recovery(
+    new_fleet: Callable[..., Fleet], tmp_path: Path
+) -> None:
+    """One for an unsupported processor ends without its variable, whatever it is asked (server/etcdmain/main.go)."""
+    picky = tmp_path / "etcd"
+    picky.write_text(f'#!/bin/sh\n[ "$ETCD_UNSUPPORTED_ARCH" = arm ] && exec {etcd_binary()} "$@"\n')
+    picky.chmod(0o755)
+    mine = {"etcd": {"binary": str(picky), "env": {"ETCD_UNSUPPORTED_ARCH": "arm"}}}
+    fleet = new_fleet(extra=merged(QUICK, mine)).born()
+    number, cluster = newest(fleet)
+    survivor = fleet.leader()
+    append_alone(fleet, survivor)
+
+    since = destroy(others(fleet, survivor))
+    fleet.start()
+
+    check_no_loss(fleet, recovered(fleet, since, number + 1), cluster)

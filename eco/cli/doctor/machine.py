@@ -40,7 +40,7 @@ def etcd(config: Config) -> Iterator[Finding]:
     from eco.agent.assembly import unknown_flags  # noqa: PLC0415 -- slow to import
 
     try:
-        found = install.find(str(config.etcd.binary) if config.etcd.binary else None)
+        found = install.find(config.etcd.binary, config.etcd.env.items())
     except Unavailable as fault:
         yield wrong("etcd", str(fault), "eco etcd install, or name one in eco.etcd.binary")
         return

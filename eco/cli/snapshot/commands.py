@@ -188,7 +188,6 @@ class _Wanted(Struct, frozen=True):
 async def _restore(config: Config, wanted: _Wanted, target: restoring.Target, *, bump: bool) -> tuple[Snapshot, str]:
     """The snapshot that was restored, and what became of its revisions."""
     target.check()
-    binary = str(config.etcd.binary) if config.etcd.binary else None
     async with archive(config) as opened:
         view = await opened.look()
         _passed_over(view)
@@ -196,7 +195,7 @@ async def _restore(config: Config, wanted: _Wanted, target: restoring.Target, *,
         with bars() as bar:
             if target.identity is None:
                 return chosen, await restoring.to_file(opened, chosen, target.path, bar, until=wanted.revision)
-            binaries = install.find(binary)
+            binaries = install.find(config.etcd.binary, config.etcd.env.items())
             seen = min(max(each.revision for each in view.snapshots), HIGHEST)  # by clients, of later ones too
             made = restoring.to_directory(
                 opened,
