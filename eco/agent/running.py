@@ -69,6 +69,8 @@ UNHURRIED = 600.0
 """Seconds that a final snapshot may take where only the provider waits."""
 AT_FIRST = 5.0
 """Seconds that the provider, or the store, may take to answer before the loop begins."""
+LOG = f"{MEMBER}/wal"
+"""What tells that a node has been a member: a join that has failed leaves a database, too."""
 JOINING = frozenset({Situation.ABSENT, Situation.DAMAGED, Situation.SUPERSEDED})
 
 
@@ -176,7 +178,7 @@ class Agent:
         if instance is None or not await self._have_certificate(instance):
             await self._world.child.stop(GRACE)  # one that ran already: nobody would look after it
             return OK
-        lived = os.path.exists(self._data.path / MEMBER)  # noqa: ASYNC240, PTH110 - who cannot tell draws no key
+        lived = os.path.exists(self._data.path / LOG)  # noqa: ASYNC240, PTH110 - who cannot tell draws no key
         await signing.begin(self._jwt, self._shared, lived=lived)
         await self._serve(instance)
         log.info(
@@ -296,7 +298,7 @@ class Agent:
         while mine is not None:
             try:
                 with explained(self._data.path):
-                    lived = exists(self._data.path / MEMBER)
+                    lived = exists(self._data.path / LOG)
                 await mine.begin(self._names(instance), lived=lived, elder=self._elder)
             except (Unavailable, Refused, Corrupt) as trouble:
                 log.warning("This node has no certificate yet: %s. Trying again.", str(trouble).rstrip("."))

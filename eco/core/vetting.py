@@ -304,7 +304,8 @@ def _add_self(step: AddSelf, view: View) -> str:
         return "I3: the cluster that serves is not the newest charter's"
     if any(step.peer_url in m.peer_urls or m.name == view.o.me for m in view.voters):
         return "I5: I am still a voter of an earlier incarnation"
-    mine = {m.id for m in view.learners if step.peer_url in m.peer_urls or m.name == view.o.me}
+    here = {f"{scheme}://{step.peer_url.partition('://')[2]}" for scheme in ("http", "https")}
+    mine = {m.id for m in view.learners if here & set(m.peer_urls) or m.name == view.o.me}
     if not {i for i in (step.ghost, *step.stale) if i} <= mine | {view.my_id}:
         return "I5: a learner entry that is not mine"
     return "I9: my etcd runs" if isinstance(view.o.process, Running) else ""

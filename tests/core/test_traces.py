@@ -317,6 +317,17 @@ def test_only_a_learner_that_never_started_is_adopted() -> None:
     assert still.because == "awaiting the leader's agent: my earlier entry ma is still a voter"
 
 
+def test_my_unstarted_entry_makes_room_when_i_have_gone_over_to_tls() -> None:
+    """It has no name, and its URL is not mine any more: the address tells whose it is."""
+    joining = World(Lies.WIPED, Runs.STOPPED, Book.CONFIRMED, peers((Says.VOTER, Seat.VOTER)), theirs=Theirs.GHOST)
+    o = observation(joining)
+
+    step = decided(replace(o, peer_url=o.peer_url.replace("http:", "https:"))).step
+
+    assert isinstance(step, AddSelf)
+    assert (step.ghost, step.stale) == ("", ("ga",))
+
+
 def test_an_etcd_whose_data_were_deleted_is_not_restarted_on_nothing() -> None:
     """13. A restart would begin the same member with an empty log."""
     others = peers((Says.VOTER, Seat.VOTER), (Says.VOTER, Seat.VOTER))

@@ -15,7 +15,7 @@ import pytest
 from tests.e2e.gateway import JUDGE, Etcd, NoAnswerError, shown
 from tests.e2e.harness import Fleet, merged
 from tests.e2e.patience import eventually
-from tests.e2e.recovery import destroy, power_off
+from tests.e2e.recovery import destroy, power_off, revive
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
@@ -316,3 +316,32 @@ def test_a_node_that_lost_its_disk_joins_on_the_way_back_to_clear_text(new_fleet
     fleet.healthy(within=90)
     eventually(lambda: schemes(fleet, None) == ["http"] * 3, ALL, "members speak clear text", explain=fleet.picture)
     fleet.healthy(within=60)
+
+
+def test_a_newcomer_whose_join_has_failed_makes_no_second_authority(new_fleet: Callable[..., Fleet]) -> None:
+    """What its etcd has left in the directory makes no member of it, and the store has lost all word of the first."""
+    fleet = on_the_way_back(new_fleet)
+    a, b, c = fleet.nodes.values()
+    fleet.expect_panics("cannot fetch cluster info")
+    destroy([c])
+    for node in (a, b):
+        node.kill_agent(stay_down=True)
+    for record in ("tls/*.json", "greetings/*.json", "alive.json"):
+        for path in fleet.store.rglob(record):
+            path.unlink()
+    revive([a, b, c])
+    eventually((c.data / "member" / "snap" / "db").exists, 60, "c has tried to join", explain=fleet.picture)
+
+    def speaks_tls(node: Node) -> None:
+        node.extra = merged(node.extra, {"etcd": {"peer-transport-security": {"auto-tls": True}}})
+        fleet.configure(node)
+        node.kill_agent()
+
+    speaks_tls(c)
+    c.says("a member gives it back|has an authority", within=30)
+    assert not list(fleet.store.rglob("tls/*.json"))
+    speaks_tls(a)
+    speaks_tls(b)
+
+    eventually(lambda: lets_in(fleet, None) == [True] * 3, 120, "all serve")
+    assert schemes(fleet, None) == ["https"] * 3
