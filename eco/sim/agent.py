@@ -40,6 +40,7 @@ if TYPE_CHECKING:
 
     from eco.core.decision import Cautions, Decision
     from eco.core.model import Instance, Observation
+    from eco.sim.etcd import Process
     from eco.sim.machine import Machine
     from eco.sim.stage import Stage
     from eco.status.page import Page
@@ -79,6 +80,8 @@ class Agent:
         self.decision: Decision | None = None
         self.seen: Observation | None = None
         """What the decision rests on."""
+        self.stamped: Process | None = None
+        """The last etcd under which it has seen a stamp."""
         self.rewriting = False
         self.looks = 0
         self._told = ""
@@ -254,6 +257,8 @@ class Agent:
             recent=self.journal.recent,
         )
         self.seen, self.decision = o, decision
+        if view.disk is not None and view.disk.stamped:
+            self.stamped = self.machine.process
         self._tell(decision)
         self.stage.judge.decided(self.machine, decision)
 

@@ -226,15 +226,19 @@ class Judge:
         """An etcd ends as its agent has let it: not with the last copy of a write in its open files.
 
         The limits are those of decision 34: an only voter acknowledges more while it is saved, one that has had no
-        leader streams nothing, a stop awaits neither a person nor for ever, and a snapshot may rot.
+        leader streams nothing, a stop awaits neither a person nor for ever, and a snapshot may rot. A stamp is
+        not made again where the disk fails, or where no quorum serves an agent that has not seen it.
         """
         files, process, agent, policy = machine.loose, machine.process, machine.agent, self._stage.policy
         if files is None or process is None or agent is None or not process.served:
             return
         stops = agent.loop.intent.stopping_since
         overdue = stops is not None and machine.now() - stops >= policy.stop_patience + policy.final_patience
-        unsavable = stops is not None and (not self._stage.snapshots_every or machine.volume.stamp is None)
-        if overdue or unsavable or self._stage.clusters[files.cluster].voters() == [files.member]:
+        cluster, volume = self._stage.clusters[files.cluster], machine.volume
+        unknown = agent.stamped is not process and cluster.leads() is None
+        nameless = volume.stamp is None and (unknown or bool(volume.trouble))
+        unsavable = stops is not None and (nameless or not self._stage.snapshots_every)
+        if overdue or unsavable or cluster.voters() == [files.member]:
             return
         saved = (stored.log.writes() for stored in self.stored.values())
         if last := self.unheld(but=machine).difference(self.unheld(), *saved):
