@@ -26,7 +26,7 @@ from eco.agent.world import World
 from eco.clock import now
 from eco.config.access import AGENT, NODE, ROOT
 from eco.config.amounts import GI
-from eco.config.kinds import is_host
+from eco.config.kinds import HERE, is_host
 from eco.core.speech import Speech
 from eco.errors import ConfigError, Corrupt, EcoError, Problem, Unavailable
 from eco.etcd import flags, install
@@ -51,8 +51,6 @@ if TYPE_CHECKING:
     from eco.core.model import Instance
     from eco.etcd.install import Binaries
 
-HERE = ("localhost", "127.0.0.1", "::1")
-"""How programs on the machine itself call it."""
 
 LEAST_QUOTA, LARGEST_QUOTA, DISK_SHARE = 2 * GI, 8 * GI, 0.25
 """etcd's own default, its advice, and the part of the disk that a database may have: it is rewritten beside itself, and

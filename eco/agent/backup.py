@@ -80,6 +80,11 @@ _OPEN = (
     "etcd serves everybody: authentication was on, as in the snapshot {}, and has come back off with a recovery;"
     " see to the users, and run `etcdctl auth enable`"
 )
+_LATER = (
+    "the snapshot {} is of a later generation than the one that serves, which lacks its writes, and it would come first"
+    " in a recovery: to go on from it, stop eco on all nodes, move their data away and run `eco recover --yes`; else"
+    " move the snapshots of that generation out of the store"
+)
 TIRED = 3
 """Failures in a row after which another node takes over."""
 RESTED, TURNS = 3600.0, 10
@@ -620,6 +625,9 @@ class Backups:
         may_be_off = self._owner_since is not None and not self._newly_guarded
         if may_be_off and self._listed is not None and (last := unguarded(self._listed.snapshots)):
             told.append(_OPEN.format(last.key))
+        best = self._listed.snapshots[-1] if self._listed is not None and self._listed.snapshots else None
+        if best is not None and view.serving and best.generation > view.newest > 0:
+            told.append(_LATER.format(best.key))
         return tuple(told)
 
     # ------------------------------------------------------------ small things

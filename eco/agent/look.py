@@ -263,7 +263,7 @@ class Looker:
         """The snapshots: asked when they may be all that is left. A hasty look does not wait for them, and no second
         one waits for the same question. An answer of nothing, beside records that came with manifests, is of a moment
         in which the store was not mounted."""
-        lived = isinstance(registry, Known) and registry.value.charters != ()
+        lived = isinstance(registry, Known) and (registry.value.charters != () or registry.value.snapshots)
         empty = isinstance(disk, Known) and disk.value.data is Data.ABSENT
         if not lived and not empty:
             return NOT_ASKED

@@ -129,12 +129,12 @@ class EtcdTools(Struct, frozen=True):
 
     async def own_database(self, member: Path, whose: Id) -> Path:
         """As `Tools.own_database`."""
-        from eco.etcd.copies import in_thread  # noqa: PLC0415 - see above
+        from eco.etcd.copies import in_thread, patience  # noqa: PLC0415 - see above
         from eco.etcd.extract import fullest  # noqa: PLC0415 - see above
 
         db, _ = await in_thread("reading the database", fullest, member / "snap")
         with explained(db):
-            told = await in_thread("checking", bolt.check, db)
+            told = await in_thread("checking", bolt.check, db, seconds=patience(db))
             if not (whose and told.consistent_index) or bolt.is_foreign(told, whose):
                 raise Corrupt(f"{db} is empty, or not known to be this member's")
         return db
@@ -455,12 +455,12 @@ class Restoring:
     async def _sound(self, job: Job, member: Path, place: Path, spare: Path | None = None) -> extract.Extracted:
         """Extract, and look at every page: etcd would end over a lost one after the founding. A database that is taken
         as it lay is tried out where there is a doubt: etcd may have died of it, and not of the log."""
-        from eco.etcd.copies import in_thread  # noqa: PLC0415 - as the tools
+        from eco.etcd.copies import in_thread, patience  # noqa: PLC0415 - as the tools
         from eco.etcd.extract import How  # noqa: PLC0415 - as the tools
 
         extracted = await self._tools.extract(member, place / "extracted", self._tell, spare)
         with explained(extracted.db):
-            await in_thread("checking", bolt.check, extracted.db)
+            await in_thread("checking", bolt.check, extracted.db, seconds=patience(extracted.db))
         if extracted.how is How.RAW or (extracted.how is How.APPLIED and job.wary):
             await self._try_out(job, extracted.db, place)
         return extracted

@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING
 from eco.config import etcd_flags, keyfile
 from eco.config.access import JwtConfig, acl_faults, secret_fault
 from eco.config.amounts import GI, duration
-from eco.config.kinds import is_host, is_ip
+from eco.config.kinds import HERE, is_host, is_ip
 from eco.config.model import Eco
 from eco.errors import ConfigError, Problem
 
@@ -26,6 +26,8 @@ if TYPE_CHECKING:
 
 _ETCD = "eco.etcd"
 _LOCK = "eco.tls.passphrase-file"
+_DEAREST = 12
+"""A cost of bcrypt that takes about half a second, of the two that an agent's question has. Each more doubles that."""
 
 
 @dataclass(frozen=True)
@@ -60,6 +62,7 @@ def contradictions(eco: Eco, given: Collection[str]) -> Iterator[Finding]:
         yield Finding((_LOCK,), str(eco.tls.passphrase_file), fault)
     yield from _access(eco.etcd)
     yield from _learners(eco.etcd)
+    yield from _locked_out(eco)
     yield from _places(eco)
     yield from _addresses(eco)
 
@@ -192,6 +195,19 @@ def _learners(etcd: EtcdConfig) -> Iterator[Finding]:
     if etcd.extra_flags.get("max-learners") == "0":
         hint = "lets nobody in, as every member begins as a learner; leave it out"
         yield Finding((f"{_ETCD}.extra-flags.max-learners",), "0", hint)
+
+
+def _locked_out(eco: Eco) -> Iterator[Finding]:
+    """Flags with which etcd would serve, and turn its agents away."""
+    flags, clients = eco.etcd.extra_flags, eco.etcd.client_transport_security
+    by_password = eco.etcd.init_acl.given and not (clients.own or clients.client_cert_auth)
+    if by_password and int(flags.get("bcrypt-cost", 0)) > _DEAREST:
+        hint = f"makes a log-in take longer than the agents wait; write {_DEAREST} at most, or use client certificates"
+        yield Finding((f"{_ETCD}.extra-flags.bcrypt-cost",), flags["bcrypt-cost"], hint)
+    allowed = flags.get("client-cert-allowed-hostname", "")
+    if allowed and clients.own and {*HERE, *eco.tls.names}.isdisjoint(allowed.split(",")):
+        paths = (f"{_ETCD}.extra-flags.client-cert-allowed-hostname", "eco.tls.names")
+        yield Finding(paths, allowed, "shuts the agents out, whose certificates lack it; add it to eco.tls.names")
 
 
 def _access(etcd: EtcdConfig) -> Iterator[Finding]:

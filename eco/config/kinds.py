@@ -21,6 +21,8 @@ from eco.errors import Problem
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
 
+HERE = ("localhost", "127.0.0.1", "::1")
+"""How programs on the machine itself call it: every certificate that a node makes is good for these."""
 T = TypeVar("T")
 
 

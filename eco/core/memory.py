@@ -125,7 +125,7 @@ def _since(earlier: float | None, now: float, *, so: bool) -> float | None:
 
 
 def _starts(view: View, memory: Memory) -> tuple[float, ...]:
-    """Opening a large database shows no progress at all."""
+    """Opening a large database shows no progress at all where its memory is not known, or has been larger."""
     process = view.o.process
     if view.serving or not isinstance(process, Running):
         return () if view.serving else memory.starts

@@ -699,6 +699,7 @@ class Running(Struct, frozen=True):
     `setup` is what it was started with, None where an agent started it that did not write that down; `renewals` how
     often in a row it was started anew for another setup, each time within a week. One that is `suspended` was stopped
     by a signal: it takes part in nothing. One that has `answered` this agent has had data, whatever looks miss.
+    `footprint` is the most memory that it has had, in bytes; 0 where that is not known.
     """
 
     pid: int
@@ -708,6 +709,7 @@ class Running(Struct, frozen=True):
     renewals: int = 0
     suspended: bool = False
     answered: bool = False
+    footprint: int = 0
 
 
 Process: TypeAlias = Stopped | Running

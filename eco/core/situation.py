@@ -19,7 +19,7 @@ from eco.core.model import SHUT_OUT, Data, Exit, Holding, Medium, Presence, Runn
 from eco.core.seeding import listed, may_have_served, obstacle_to_birth
 from eco.core.setback import unborn
 from eco.core.sight import Unknown
-from eco.core.survivors import archive_of, astray, breach, nothing_left, strangers
+from eco.core.survivors import archive_of, astray, breach, generation_told, nothing_left, strangers
 from eco.core.view import FORCED, Evidence
 
 if TYPE_CHECKING:
@@ -222,6 +222,8 @@ def dormant(view: View, memory: Memory, policy: Policy) -> str:
         return ""
     if unusable(view, policy) or (not disk.stamped and view.registry is None):
         return ""
+    if view.orders and _traced(view):
+        return ""
     futile = process.failures >= policy.give_up_starts
     if disk.stamped and recovery.due(view, memory, policy) and (futile or outvoted(view, memory, policy)):
         return ""
@@ -230,16 +232,69 @@ def dormant(view: View, memory: Memory, policy: Policy) -> str:
 
 def unstartable(view: View, memory: Memory, policy: Policy) -> str:
     """What good data waits for before etcd is started on it; "" for nothing."""
-    told = _forked(view) or _recalled(view, memory) or _outdated(view, memory) or _one_of_several(view, memory, policy)
+    stored = _recalled(view, memory) or _traced(view) or _skipped(view) or _outdone_by_backup(view)
+    told = _forked(view) or stored or _outdated(view, memory) or _one_of_several(view, memory, policy)
     why = view.leap or told or setback.doubt(view) or outvoted(view, memory, policy) or copied(view, memory, policy)
     return why or gathering(view, memory, policy)
+
+
+def _traced(view: View) -> str:
+    """The store has lost the charter of a generation that came after mine, and still tells of it (decision 58).
+
+    Beside charters only the sign of life is believed: a drill may have left the rest. Under an order all of it is, as
+    the recovery will.
+    """
+    registry = view.registry
+    if registry is None or not view.generation or view.quorum_seen:
+        return ""
+    told = max(registry.alive.generation, registry.lived, 0 if registry.charters else registry.rostered)
+    told = max(told, generation_told(view)) if registry.orders else told
+    if told <= view.newest:
+        return ""
+    traces = f"the store holds traces of generation {told}, and my data is of generation {view.generation}"
+    then = "goes on" if view.founded_since(view.newest) else "gives my own charter back, and a second time goes on"
+    return f"{traces}: awaiting its charter, or a member of it; if none is left, eco recover --yes {then}"
+
+
+def _skipped(view: View) -> str:
+    """An order passes over numbers behind my generation, of which snapshots alone may tell."""
+    orders, archive = view.registry.orders if view.registry is not None else (), view.o.archive
+    skips = any(order.number > view.newest + 1 for order in orders) and not view.quorum_seen
+    if not skips or not isinstance(archive, Unknown):
+        return ""
+    return f"a recovery is ordered, and the snapshots in the store are not known: {archive.because}"
+
+
+def _outdone_by_backup(view: View) -> str:
+    """An etcd that a package has started once leaves a cluster of one, which would take the place of the backups."""
+    disk, registry, archive = view.disk, view.registry, view.o.archive
+    if disk is None or registry is None or not registry.snapshots or view.may_begin_empty or not _is_lone(view):
+        return ""
+    if isinstance(archive, Unknown):
+        return f"my data was never registered, and the snapshots in the store are not known: {archive.because}"
+    best = archive.value.snapshots[-1] if archive.value.snapshots else None
+    if disk.revision > 1 and (best is None or best.revision <= disk.revision):
+        return ""
+    more = f"{best.key}, at revision {best.revision}" if best is not None else "backups"
+    ways_out = (
+        "to go on from that, stop eco and move the data directory away; from mine, eco recover --accept-data-loss"
+    )
+    return f"my data is a cluster of one at revision {disk.revision}, and the store holds {more}: {ways_out}"
+
+
+def _is_lone(view: View) -> bool:
+    """Whether my data is a cluster of one that has never run under eco, and no charter tells which cluster counts."""
+    disk = view.disk
+    return (
+        disk is not None and not disk.stamp.started and view.charter is None and set(disk.peer_urls) == {disk.member_id}
+    )
 
 
 def _one_of_several(view: View, memory: Memory, policy: Policy) -> str:
     """A snapshot that is restored on every node, as etcd's runbooks say, makes a cluster of one on each: all would
     serve at once, before any charter tells which of them counts."""
     disk = view.disk
-    if disk is None or disk.stamp.started or view.charter is not None or set(disk.peer_urls) != {disk.member_id}:
+    if disk is None or not _is_lone(view):
         return ""
     holders = (r for r in view.reports.values() if r.holding.is_something)
     # With the same flags all get the same ids.

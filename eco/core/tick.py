@@ -78,7 +78,7 @@ def alarms(view: View, memory: Memory, policy: Policy) -> tuple[str, ...]:
         told.append(f"the data directory: {view.o.disk.because}")
     since = memory.unserved_since if memory.unserved_since is not None else view.o.now
     if isinstance(view.o.mine, Unknown) and view.o.now - since >= policy.leaderless:
-        usual = "" if view.quorum_seen or view.shut_out else ", as it may until it has found a quorum"
+        usual = "" if view.quorum_seen or view.shut_out else ", as it may until it has read its data and found a quorum"
         told.append(f"my etcd runs and tells me nothing{usual}: {view.o.mine.because}{speech.unspoken(view)}")
     if _cut_off(view, memory, policy):
         told.append(CUT_OFF)

@@ -72,6 +72,8 @@ QUOTA = "quota-backend-bytes"
 DEFAULT_QUOTA = 2 << 30
 """Bytes (etcd's server/storage/quota.go)."""
 
+GROWTH = 16 << 20
+"""Bytes of memory that count as a step: an etcd that idles takes a little more now and then, too."""
 FORCED = "my data has removed most voters, and no record tells of that (--force-new-cluster? an old store?)"
 _WITH_DATA = frozenset({Holding.HOLDING, Holding.RUNNING})
 _STOPPED = frozenset({Holding.HOLDING, Holding.DAMAGED})
@@ -996,7 +998,8 @@ class View:
         disk = self.disk
         if disk is None or 0 < disk.stamp.voters <= len(disk.peer_urls):
             return frozenset()
-        removed, kept = frozenset(disk.removed) - {self.my_id}, set(disk.peer_urls)
+        removed = frozenset(disk.removed) - {self.my_id}
+        kept = set(disk.peer_urls) | (set(disk.promoting) - removed)  # its database may be a batch behind its log
         alone = kept == {disk.member_id}  # not so who has applied its own removal, and left another alone
         sets = [{voter.member_id for voter in voters} for voters in self.voter_sets]
         if self.quorum_seen:
@@ -1138,8 +1141,13 @@ class View:
 
     @property
     def progress(self) -> int:
-        """How far my member has come: its applied index, and the bytes of its database while etcd runs."""
-        return (self.mine.mine.applied_index if self.mine else 0) + (self.disk.size if self.disk else 0)
+        """How far my member has come: its applied index, the bytes of its database while etcd runs, and etcd's memory.
+
+        While etcd builds its index from a database it answers nothing, for minutes where that has millions of keys, and
+        only its memory grows. That cannot go on for ever.
+        """
+        grown = self.o.process.footprint // GROWTH if isinstance(self.o.process, Running) else 0
+        return (self.mine.mine.applied_index if self.mine else 0) + (self.disk.size if self.disk else 0) + grown
 
     @property
     def upgrading(self) -> bool:

@@ -34,6 +34,9 @@ STALL = 60.0
 LONG = 300.0
 """Seconds that reading a log or flushing a file may take."""
 
+SLOWEST = 1 << 20
+"""Bytes a second below which work on a whole database counts as stuck. Of small keys, a busy processor takes eight."""
+
 _FICLONE = 0x40049409
 _BLOCK = 8 << 20
 _PAUSE = 0.05
@@ -51,6 +54,13 @@ async def in_thread(what: str, function: Callable[..., T], *arguments: object, s
         raise Unavailable(f"{what} has taken {seconds:.0f} seconds: the disk stands still, perhaps") from None
     finally:
         await _end(thread)
+
+
+def patience(database: Path) -> float:
+    """Seconds that reading or flushing all of it may take: a limit that is too short is so in every try."""
+    with suppress(OSError):  # who works on it will tell
+        return LONG + database.stat().st_size / SLOWEST
+    return LONG
 
 
 async def copy(files: Sequence[tuple[Path, Path]], progress: Callable[[float], None]) -> None:

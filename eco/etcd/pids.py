@@ -22,6 +22,7 @@ if TYPE_CHECKING:
 
 _PROC = Path("/proc")
 _HAS_PROC = (_PROC / "self" / "stat").exists()
+_PEAKS = re.compile(rb"^Vm(?:HWM|Data):\s+(\d+) kB$", re.MULTILINE)
 
 
 def start_time(pid: int) -> str | None:
@@ -47,6 +48,14 @@ def is_suspended(pid: int) -> bool:
     with suppress(Unavailable):
         return _from_proc(pid)[0] == "T"
     return False
+
+
+def footprint(pid: int) -> int:
+    """Bytes that grow with all that it reads or allocates, and never shrink: its peaks of resident and of private
+    memory (proc(5), VmHWM and VmData; Go unmaps nothing). 0 where /proc does not tell."""
+    with suppress(OSError):
+        return sum(map(int, _PEAKS.findall((_PROC / str(pid) / "status").read_bytes()))) << 10
+    return 0
 
 
 def is_running(pid: int, started: str, data: Path) -> bool:

@@ -37,7 +37,7 @@ from eco.etcd.exits import STUMBLED, judge
 from eco.etcd.flags import SIGNATURE
 from eco.etcd.log import Log
 from eco.etcd.marks import DIES_OF_V2, leave_v2_behind, put_back
-from eco.etcd.pids import find, find_started, is_running, is_suspended, lives, names, start_time
+from eco.etcd.pids import find, find_started, footprint, is_running, is_suspended, lives, names, start_time
 from eco.etcd.rewriting import sweep
 from eco.formats import dump, parse
 
@@ -118,7 +118,8 @@ class EtcdProcess:
         return self._running(self._record)
 
     def _running(self, record: PidFile) -> Running:
-        return Running(record.pid, record.since, self._adopted, record.setup, record.renewals, is_suspended(record.pid))
+        pid, since, setup, renewals = record.pid, record.since, record.setup, record.renewals
+        return Running(pid, since, self._adopted, setup, renewals, is_suspended(pid), footprint=footprint(pid))
 
     def served(self) -> None:
         """Forget failed starts: etcd has served, so that its next end is answered at once."""

@@ -28,8 +28,9 @@ from typing import TYPE_CHECKING
 from msgspec import Struct, field
 from msgspec.structs import replace
 
-from eco.core.model import Exit
+from eco.core.model import DATABASE, MEMBER, Exit
 from eco.errors import Corrupt, Unavailable
+from eco.etcd.copies import patience
 from eco.etcd.durable import ailment, explained
 from eco.etcd.exits import UNEXPLAINED
 from eco.etcd.flags import knows
@@ -41,13 +42,11 @@ if TYPE_CHECKING:
 
     from eco.etcd.install import Binaries
 
-START = 300.0
-"""Seconds that opening a database may take."""
-
 STALL = 60.0
 """Seconds without progress after which etcd counts as stuck."""
 
-_DECISIVE = ("max-learners", "experimental-enable-lease-checkpoint", "experimental-enable-lease-checkpoint-persist")
+_CHECKPOINTS = "experimental-enable-lease-checkpoint"
+_DECISIVE = ("max-learners", _CHECKPOINTS, f"{_CHECKPOINTS}-persist")
 """A learner too many is refused only when its entry is applied, and later entries rest on that. Without the others,
 3.5 does not write down that a lease was renewed."""
 _WRITES_UNSYNCED = (3, 4, 16)
@@ -119,6 +118,8 @@ def _argv(binaries: Binaries, data: Path, applying: Applying) -> list[str]:
         "unsafe-no-fsync": "true" if binaries.version >= _WRITES_UNSYNCED else "false",
         **{name: applying.extra[name] for name in _DECISIVE if name in applying.extra},
     }
+    if f"{_CHECKPOINTS}-persist" in given:  # it needs the other, which 3.6 may have been told as a feature gate
+        given.setdefault(_CHECKPOINTS, "true")
     return [str(binaries.etcd), *(f"--{name}={it}" for name, it in given.items() if knows(binaries.version, name))]
 
 
@@ -139,7 +140,7 @@ def _sockets(data: Path) -> Iterator[Path]:
 async def _applied(process: Process, socket: Path, log: Path, until: int, progress: Callable[[int], None]) -> None:
     """Wait until the entry is applied."""
     loop = asyncio.get_running_loop()
-    reached, worked, deadline = -1, None, loop.time() + START
+    reached, worked, deadline = -1, None, loop.time() + patience(log.parent / MEMBER / DATABASE)
     while reached < until:
         if process.returncode is not None:
             exit_, words = end(process.returncode, log)

@@ -23,7 +23,7 @@ from msgspec import Struct
 from eco.core.model import DATABASE, MEMBER
 from eco.errors import Corrupt, Unavailable
 from eco.etcd import bolt, grafting, ids, wal
-from eco.etcd.copies import LONG, copy, in_thread
+from eco.etcd.copies import LONG, copy, in_thread, patience
 from eco.etcd.durable import Durable, explained, flush
 from eco.etcd.leashed import failure, leashed
 from eco.together import together
@@ -39,8 +39,6 @@ if TYPE_CHECKING:
 BUMP = 1_000_000_000
 """By how much a revision is raised: more than any cluster writes between two snapshots (etcd's own advice)."""
 
-SLOWEST = 4 << 20
-"""Bytes a second below which the disk counts as stuck."""
 
 _UNKNOWN_BUMP = "unknown flag: --bump-revision"
 _BEHIND_SNAPSHOT = f"{0:016x}-{1:016x}.wal"
@@ -96,7 +94,7 @@ async def restore(  # noqa: PLR0913 - whose data it becomes has that many parts
     """
     durable, order = Durable(on_effect), _Order(_tool(binaries), into, binaries.variables)
     await in_thread("clearing", durable.clear, "restore", into)
-    before, size = await in_thread("reading the database", _before, db, order.excerpt)
+    before = await in_thread("reading the database", _before, db, order.excerpt)
     if not draft:
         await copy([(db, into / "db")], partial(progress, "copy"))
         db = into / "db"
@@ -109,7 +107,7 @@ async def restore(  # noqa: PLR0913 - whose data it becomes has that many parts
     raised, _ = await together(
         (
             order.run(identity, by=BUMP + max(0, beyond - before.revision) if lossy else 0),
-            in_thread("flushing", _flush, db, seconds=LONG + size / SLOWEST),
+            in_thread("flushing", _flush, db, seconds=patience(db)),
         )
     )
     bumped = bool(raised)
@@ -192,12 +190,12 @@ class _Order(Struct, frozen=True):
             return self.log.read_text(errors="replace")
 
 
-def _before(db: Path, excerpt: Path) -> tuple[Database, int]:
-    """What the database says and its size; its excerpt is written."""
+def _before(db: Path, excerpt: Path) -> Database:
+    """What the database says; its excerpt is written."""
     with explained(db):
         told = bolt.read(db)
         grafting.excerpt(db, excerpt)
-        return told, db.stat().st_size
+        return told
 
 
 def _flush(db: Path) -> None:

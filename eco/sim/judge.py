@@ -226,8 +226,8 @@ class Judge:
         """An etcd ends as its agent has let it: not with the last copy of a write in its open files.
 
         The limits are those of decision 34: an only voter acknowledges more while it is saved, one that has had no
-        leader streams nothing, a stop awaits neither a person nor for ever, and a snapshot may rot. A stamp is
-        not made again where the disk fails, or where no quorum serves an agent that has not seen it.
+        leader streams nothing, a stop awaits neither a person, nor for ever, nor when asked twice, and a snapshot may
+        rot. A stamp is not made again where the disk fails, or where no quorum serves an agent that has not seen it.
         """
         files, process, agent, policy = machine.loose, machine.process, machine.agent, self._stage.policy
         if files is None or process is None or agent is None or not process.served:
@@ -238,7 +238,7 @@ class Judge:
         unknown = agent.stamped is not process and cluster.leads() is None
         nameless = volume.stamp is None and (unknown or bool(volume.trouble))
         unsavable = stops is not None and (nameless or not self._stage.snapshots_every)
-        if overdue or unsavable or cluster.voters() == [files.member]:
+        if overdue or agent is machine.hurried or unsavable or cluster.voters() == [files.member]:
             return
         saved = (stored.log.writes() for stored in self.stored.values())
         if last := self.unheld(but=machine).difference(self.unheld(), *saved):

@@ -54,6 +54,8 @@ class Machine:
     agent: Agent | None = None
     process: Process | None = None
     asked_to_stop: Agent | None = None
+    hurried: Agent | None = None
+    """The agent that was asked twice."""
     released: bool = False
     """Its agent has told the provider that the instance may end."""
     supervised: bool = True
@@ -208,7 +210,7 @@ class Machine:
         """SIGTERM; nobody starts it again until somebody says so."""
         self.supervised = False
         if self.agent is not None:
-            self.asked_to_stop = self.agent
+            self.hurried, self.asked_to_stop = self.asked_to_stop, self.agent
             self.agent.call(self.agent.loop.ask_to_stop)
 
     def kill_agent(self) -> None:

@@ -243,6 +243,26 @@ async def of_an_earlier_generation(stage: Stage, index: int, *, authentication: 
     )
 
 
+@pytest.mark.parametrize(("generation", "is_told"), [(1, False), (9, True)])
+async def test_a_snapshot_of_a_later_generation_than_the_one_that_serves_is_an_alarm(
+    stage: Stage, generation: int, *, is_told: bool
+) -> None:
+    await stage.archive.save(
+        streamed(database(90)),
+        generation=generation,
+        cluster_id="other",
+        registry_id="r",
+        by="b",
+        etcd_version="3.6.14",
+        members=(),
+        progress=lambda _: None,
+    )
+
+    await stage.turn()
+
+    assert ["of a later generation" in alarm for alarm in stage.backups.alarms()] == [True] * is_told
+
+
 @pytest.mark.parametrize(
     ("earlier", "is_told"), [((False, True), True), ((True,), True), ((True, False), False), ((False,), False)]
 )

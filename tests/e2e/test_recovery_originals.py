@@ -16,6 +16,7 @@ from tests.e2e.plain import PlainEtcd, ports_of
 from tests.e2e.processes import etcd_binary
 from tests.e2e.recovery import power_off, revive
 from tests.e2e.test_access import Secure
+from tests.e2e.test_operators_word import recover
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -166,3 +167,48 @@ def test_a_node_that_was_restored_without_its_peer_url_is_joined_with_tls(
 
     fleet.healthy(2 * BIRTH)
     assert len(fleet["c"].etcd.everything("original/")) == 20
+
+
+def leave_a_cluster_of_one(node: Node, keys: int = 0) -> None:
+    """As a package does that starts etcd when it is installed."""
+    etcd = PlainEtcd(node.name, node.address, node.home)
+    etcd.start()
+    etcd.wait()
+    for number in range(keys):
+        etcd.etcd.put(f"mine/{number}", "x")
+    etcd.end()
+
+
+def test_an_etcd_that_was_once_started_does_not_take_the_place_of_the_backups(
+    new_fleet: Callable[..., Fleet], tmp_path: Path
+) -> None:
+    fleet = new_fleet()
+    stocked(fleet, tmp_path)
+    b = fleet["b"]
+    leave_a_cluster_of_one(b)
+
+    fleet.start()
+    b.explains("cluster of one at revision 1, and the store holds .*_etcd.backup.*move the data directory away", BIRTH)
+    assert fleet.charters() == []
+    b.stop()
+    b.wipe()
+    b.revive()
+
+    fleet.healthy(BIRTH)
+    assert len(b.etcd.everything("original/")) == 20
+
+
+@pytest.mark.parametrize("keys", [5, 20], ids=["behind, by a person's word", "as far as the backup"])
+def test_a_cluster_of_one_is_adopted_beside_backups(new_fleet: Callable[..., Fleet], tmp_path: Path, keys: int) -> None:
+    fleet = new_fleet()
+    stocked(fleet, tmp_path)
+    b = fleet["b"]
+    leave_a_cluster_of_one(b, keys)
+
+    fleet.start()
+    if keys < 20:
+        b.explains("at revision 6.*--accept-data-loss", BIRTH)
+        recover(b, "--accept-data-loss", "--yes")
+
+    fleet.healthy(BIRTH)
+    assert len(fleet["a"].etcd.everything("mine/")) == keys

@@ -164,3 +164,27 @@ def test_a_leader_that_has_forgotten_a_removal_goes_on_without_that_member(new_f
     fleet.healthy(60, ["a"])
     assert list(a.etcd.everything("only/")) == ["only/on/disks"]
     assert fleet.founded()[-1].get("loss") is None
+
+
+def test_a_database_that_lags_behind_a_growth_is_not_taken_for_forced(new_fleet: Callable[..., Fleet]) -> None:
+    """etcd writes a removal to its database at once, and a promotion with the next batch."""
+    fleet = new_fleet(extra={"etcd": {"extra-flags": {"backend-batch-interval": "1h"}}})
+    fleet.start()
+    fleet.healthy(30)
+    a, *rest = fleet.nodes.values()
+    fleet.group.desired = 1
+    fleet.group.publish()
+    fleet.healthy(60, "a")
+    destroy(rest)
+    fleet.group.desired = 3
+    fleet.group.publish()
+    revive(rest)
+    fleet.healthy(60)
+    eventually(lambda: a.stamp()["voters"] == 3, 10, "a knows that they are three")
+
+    power_off(fleet.nodes.values())
+    assert len(bolt.read(a.data / "member/snap/db").members) == 1
+    fleet.start()
+
+    fleet.healthy(30)
+    assert len(fleet.founded()) == 1

@@ -20,7 +20,7 @@ from msgspec.structs import replace
 
 from eco.core.model import Data
 from eco.errors import Corrupt, Unavailable
-from eco.etcd import bolt, install, leash, marks, pids, replay, tail, wal
+from eco.etcd import bolt, copies, install, leash, marks, pids, replay, tail, wal
 from eco.etcd.extract import Extracted, How, _told, _Work, extract, fullest, start_once
 from eco.etcd.holdings import Holdings
 from eco.etcd.leashed import leashed
@@ -862,6 +862,33 @@ async def test_a_log_that_is_slow_to_apply_is_not_taken_for_one_that_is_stuck(
     monkeypatch.setattr(replay, "STALL", 2.0)
 
     assert (await bench.extract(server.directory / "member")).how is How.WHOLE
+
+
+async def test_a_larger_database_may_take_longer_to_open(bench: Bench, monkeypatch: pytest.MonkeyPatch) -> None:
+    """It tells nothing meanwhile, and takes as long in every try."""
+    (server,) = bench.cluster(1)
+    async with serving([server], bench.client):
+        await bench.stored.put(server, *TAIL)
+        server.kill()
+    monkeypatch.setattr(copies, "LONG", 0.0)
+    monkeypatch.setattr(copies, "SLOWEST", 1000)
+    reached: list[int] = []
+
+    await replay.replay(server.directory, 1, binaries=bench.binaries, progress=reached.append)
+
+    assert reached
+
+
+async def test_lease_checkpoints_may_be_asked_for_by_a_feature_gate(bench: Bench) -> None:
+    """etcd 3.6 takes that beside the flag that keeps them, and refuses this flag alone."""
+    extra = {"feature-gates": "LeaseCheckpoint=true", "experimental-enable-lease-checkpoint-persist": "true"}
+    reached: list[int] = []
+
+    await replay.replay(
+        bench.home, 0, binaries=bench.binaries, applying=replay.Applying(extra=extra), progress=reached.append
+    )
+
+    assert reached
 
 
 async def test_an_etcd_that_writes_no_log_unless_it_syncs_is_left_to_sync(bench: Bench) -> None:

@@ -346,7 +346,7 @@ async def test_etcd_outlives_its_agent_and_whoever_read_its_output(node: Node) -
     await node.ctl("compaction", "1")  # is logged
     child = node.child()
 
-    assert running(child) == Running(agent.etcd, running(child).since, adopted=True)
+    assert (running(child).pid, running(child).adopted) == (agent.etcd, True)
     assert running(child).since <= clock.now()
     await node.ctl("put", "key", "value")
     assert node.exits == []
@@ -511,7 +511,8 @@ async def test_an_agent_that_lets_go_of_a_directory_leaves_it_to_the_next(node: 
 
     first.close()
 
-    assert running(node.child()) == Running(pid, running(node.children[-1]).since, adopted=True)
+    found = running(node.child())
+    assert (found.pid, found.adopted) == (pid, True)
 
 
 async def test_nothing_is_started_while_a_stranger_holds_the_data(node: Node) -> None:

@@ -626,4 +626,25 @@ TRACES = (
         "",
         f"{BY_HAND}who_holds_restored_data_is_not_awaited_once_it_is_called_lost",
     ),
+    mutant(
+        "traces of a later generation: the old one starts",
+        SITUATION,
+        " or _traced(view) or ",
+        " or ",
+        f"{RESTORED}an_old_majority_does_not_start_beside_the_traces_of_a_later_generation",
+    ),
+    mutant(
+        "traces of a later generation: snapshots do not count under an order",
+        SITUATION,
+        "max(told, generation_told(view)) if registry.orders else told",
+        "told",
+        f"{RESTORED}an_old_majority_does_not_start_beside_the_traces_of_a_later_generation",
+    ),
+    mutant(
+        "traces of a later generation: an order does not wait for the snapshots",
+        SITUATION,
+        " or _skipped(view)",
+        "",
+        f"{RESTORED}an_old_majority_does_not_start_beside_the_traces_of_a_later_generation",
+    ),
 )

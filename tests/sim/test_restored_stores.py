@@ -4,6 +4,7 @@ partition, or serve. Nobody founds over them, and what a person says of them goe
 from __future__ import annotations
 
 import asyncio
+import re
 from typing import TYPE_CHECKING, TypeVar
 
 import pytest
@@ -41,6 +42,7 @@ if TYPE_CHECKING:
 
     from eco.core.model import Group
     from eco.core.sight import Sight
+    from eco.sim.machine import Machine
 
     T = TypeVar("T")
 
@@ -703,3 +705,50 @@ def says_it_is_cut_off(stage: Stage) -> bool:
     assert agent is not None
     assert agent.page is not None
     return CUT_OFF in agent.page.alarms
+
+
+def because(machine: Machine) -> str:
+    assert machine.agent is not None
+    assert machine.agent.decision is not None
+    return machine.agent.decision.because
+
+
+async def old_disks_come_back(stage: Stage) -> None:
+    """Generation 2 is saved, and lost with all its disks; b and c are off, on copies of those of generation 1."""
+    _, b, c = stage.machines.values()
+    old = {each: (each.volume.stamp, each.volume.files) for each in (b, c)}
+    for each in old:
+        wipe(each)
+    await stage.until(lambda _: any("snapshots/00000002/" in key for key in stage.store.objects), LONG, "saved")
+    await stage.for_seconds(20)
+    destroy(stage, "a")
+    for each, image in old.items():
+        each.lose_power()
+        each.volume.wipe()
+        each.volume.stamp, each.volume.files = image
+
+
+@pytest.mark.parametrize("lost", ["charters/", "charters/00000002|rosters/00000002", "charters/|rosters/|alive.json"])
+def test_an_old_majority_does_not_start_beside_the_traces_of_a_later_generation(lost: str) -> None:
+    async def story(stage: Stage) -> None:
+        await old_disks_come_back(stage)
+        restore(stage, {key: data for key, data in stage.store.objects.items() if not re.search(lost, key)})
+        b, c = stage.machines["b"], stage.machines["c"]
+
+        b.power_on()
+        c.power_on()
+        await stage.for_seconds(LONG)
+        if not stage.judge.charters:
+            assert "a second time goes on" in because(b)
+            await recover(stage, "b")
+            await stage.for_seconds(LONG)
+            b.kill_agent()  # its first look does not wait for the snapshots
+            await stage.for_seconds(LONG)
+        assert (b.process, c.process) == (None, None)
+        assert "traces of generation 2" in because(b)
+
+        await recover(stage, "b")
+        await stage.until(founded(3), LONG, "recovered")
+        assert "snapshots/00000002/" in stage.judge.charters[3].source
+
+    told("abc", story, loses=True)
