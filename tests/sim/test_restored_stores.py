@@ -742,8 +742,10 @@ def test_an_old_majority_does_not_start_beside_the_traces_of_a_later_generation(
             assert "a second time goes on" in because(b)
             await recover(stage, "b")
             await stage.for_seconds(LONG)
-            b.kill_agent()  # its first look does not wait for the snapshots
+            stage.store.listing = 30.0
+            b.kill_agent()
             await stage.for_seconds(LONG)
+            stage.store.listing = 0.0
         assert (b.process, c.process) == (None, None)
         assert "traces of generation 2" in because(b)
 
