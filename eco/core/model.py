@@ -570,6 +570,8 @@ class Disk(Struct, frozen=True):
     that, and elected and committed by it."""
     removing: tuple[Id, ...] = ()
     """Whom it removes so."""
+    misplaced: str = ""
+    """Where etcd's data lies one level off `member/`, in a directory that is empty else and has had no role."""
 
     @property
     def stillborn(self) -> bool:
@@ -932,6 +934,8 @@ class Report(Struct, frozen=True):
     only as it cannot ask the store."""
     stored: str = ""
     """What it has seen of a cluster in its store, while it holds no data: no empty one is born beside it."""
+    misplaced: str = ""
+    """Where it sees etcd's data one level off `member/`: no first generation is founded beside that."""
     ever_committed: int = 0
     """The highest raft index of the newest generation that it has heard called committed in this outage."""
     unheard: tuple[DataSet, ...] = ()

@@ -22,6 +22,10 @@ if TYPE_CHECKING:
     from eco.core.policy import Policy
 
 ANEW = "or begin an empty cluster: eco recover --accept-data-loss"
+PUT_RIGHT = (
+    "correct etcd.data-dir, or move it, so that it is the member/ of the data directory; if it is of no worth, move it "
+    "out of there"
+)
 SIGHTED = f"a node has held data of a cluster that is not registered here (see {SIGHTING} in the store)"
 CHARTERLESS = "a cluster has lived under this registry, which has lost its charter"
 OWNERLESS = (
@@ -74,6 +78,7 @@ def obstacle_to_birth(view: View, memory: Memory, policy: Policy) -> str:
     return (
         _earlier_life(view, memory, policy)
         or next(filter(None, (_obstacle(view, instance) for instance in present(view))), "")
+        or _misplaced(view)
         or _left_behind(view)
         or _unseen_greeting(view)
         or _seen_by_peers(view)
@@ -200,6 +205,17 @@ def _seen_by_peers(view: View) -> str:
         return ""
     seen = (f"{name} has seen {r.stored} in the store" for name, r in sorted(view.reports.items()) if r.stored)
     return next((f"{said}, which has none now: mount it; {ANEW}" for said in seen), "")
+
+
+def _misplaced(view: View) -> str:
+    """Data one level off may be all of a cluster that was to be adopted, and newer than any backup. Beside a charter it
+    is a copy that somebody keeps."""
+    if view.charter is not None:
+        return ""
+    places = {name: r.misplaced for name, r in view.reports.items()}
+    places[view.o.me] = view.disk.misplaced if view.disk else ""
+    found = (f"{name} has etcd's data in {place}" for name, place in sorted(places.items()) if place)
+    return next((f"{said}, where it is not read: {PUT_RIGHT}" for said in found), "")
 
 
 def _left_over(view: View) -> str:

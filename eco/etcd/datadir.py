@@ -40,7 +40,7 @@ from eco.core.model import DATABASE, MEMBER, Data, Disk, Restored, Stamp
 from eco.errors import Bug, Corrupt, Unavailable
 from eco.etcd import asides, removals, wal
 from eco.etcd.durable import Durable, exists, explained, is_dir, is_link
-from eco.etcd.holdings import Holdings, is_locked
+from eco.etcd.holdings import Holdings, is_locked, misplaced
 from eco.etcd.ids import founder_id
 from eco.etcd.volume import identity
 from eco.formats import Newer, dump, parse
@@ -168,6 +168,7 @@ class EtcdDirectory:
             if data is Data.ABSENT and not running:
                 self.stamp("stamp.begin", stamp)
                 stamped = True
+        new = data is Data.ABSENT and not (running or stamp.generation or stamp.started)
         return Disk(
             stamp=stamp,
             data=data,
@@ -188,6 +189,7 @@ class EtcdDirectory:
             removing=tuple(c.member for c in found.changing if c.removes),
             revision=found.revision,
             blank=data is Data.ABSENT and not running and self._holdings.is_blank(),
+            misplaced=misplaced(self.path) if new else "",
         )
 
     def stamp(self, label: str, stamp: Stamp) -> None:

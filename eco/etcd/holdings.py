@@ -13,6 +13,7 @@ import logging
 import os
 import re
 from contextlib import suppress
+from itertools import islice
 from typing import TYPE_CHECKING
 
 from msgspec import Struct, field
@@ -39,6 +40,8 @@ _TRUSTED = 30.0
 """Seconds for which a log that etcd could be started on is taken to be as sound as it was: rot changes neither size nor
 date of a file. Reading it can take one."""
 _YOUNGEST_DATABASE = 1 << 20
+_NEIGHBOURS = 100
+"""Entries of a data directory that are searched for data at each look, at most."""
 _AT_FIRST = re.compile(r"snap/(db|tmp\d+)|wal/(0{16}-0{16}\.wal|[01]\.tmp)")
 """The files that etcd makes before it has any entry, and what has come so far of a leader's database."""
 
@@ -196,6 +199,22 @@ class Holdings:
         if not index or exists(self._database.with_name(f"{index:016x}{SENT}")):
             return ""
         return f"the database is missing, empty or another's, and the log may lack what came up to entry {index}"
+
+
+def misplaced(directory: Path) -> str:
+    """Where a log lies one level off the `member/` of this data directory, in words; "" where none is seen. Debian's is
+    in `default/member`, Bitnami's in `data/member`; or the directory is a `member/` itself.
+
+    What cannot be read is passed over: `lost+found` is root's.
+    """
+    below: list[str] = []
+    with suppress(OSError), os.scandir(directory) as entries:
+        below = sorted(entry.name for entry in islice(entries, _NEIGHBOURS))
+    for place in (directory, *(directory / name / "member" for name in below)):
+        with suppress(OSError):
+            if wal.segments_if_any(place / "wal"):
+                return os.fsencode(place).decode(errors="replace")
+    return ""
 
 
 def sent_to(member: Path) -> list[Path]:

@@ -310,6 +310,7 @@ def _report(o: Observation, d: Decision, holding: Holding, *, volume: str, waiti
         parted=told.parted,
         blank=view.blank and not told.has_data,
         stored="" if holding.is_something else told.stored,
+        misplaced=disk.misplaced if disk else "",
         ever_committed=told.committed[1] if told.committed[0] == view.newest else 0,
         unheard=tuple(each for each in told.offered if each.holder not in view.reports),
         last_learners=told.last_learners,

@@ -66,6 +66,19 @@ def test_a_data_directory_below_one_that_is_closed_is_told(tmp_path: Path, addre
     assert "run this as the agent's user" in found.remedy
 
 
+def test_data_one_level_off_is_told_unless_the_node_has_its_own(tmp_path: Path, addresses: Addresses) -> None:
+    config = load(configure(tmp_path, [FakeAgent("a", addresses.fresh())]))
+    member = config.etcd.data_dir / "default" / "member"
+    (member / "wal").mkdir(parents=True)
+    (member / "wal" / f"{0:016x}-{0:016x}.wal").touch()
+
+    found = next(machine.disk(config))
+
+    assert (found.mark, str(member) in str(found)) == (Mark.WRONG, True)
+    shutil.copytree(member, config.etcd.data_dir / "member")
+    assert next(machine.disk(config)).mark is Mark.FINE
+
+
 async def test_beside_its_agent_the_doctor_does_not_mind_busy_ports(
     eco: Eco, tmp_path: Path, trio: list[FakeAgent]
 ) -> None:

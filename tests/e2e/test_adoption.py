@@ -49,6 +49,29 @@ def test_a_plain_etcds_data_directory_is_adopted_as_it_is(new_fleet: Callable[..
     assert (charter["origin"], charter["cluster_id"]) == ("adopted", before.cluster_id)
 
 
+def test_data_one_level_off_holds_the_birth_back_and_keeps_nobody_from_joining(new_fleet: Callable[..., Fleet]) -> None:
+    fleet = new_fleet("ab")
+    a, b = fleet["a"], fleet["b"]
+    (plain,) = plain_in_place_of(fleet, "b")
+    plain.etcd.put("old/1", "1")
+    plain.end()
+    below = b.data / "default" / "member"
+    below.parent.mkdir()
+    (b.data / "member").rename(below)
+
+    fleet.start()
+
+    for node in (a, b):
+        node.explains(f"b has etcd's data in {below}", 20)
+    assert fleet.charters() == []
+    b.stop()
+    shutil.copytree(below, a.data / "old" / "member")
+    below.rename(b.data / "member")
+    b.revive()
+    fleet.healthy(within=60)
+    assert len(a.etcd.everything("old/")) == 1
+
+
 def test_a_plain_cluster_is_adopted_node_by_node_under_load(new_fleet: Callable[..., Fleet]) -> None:
     fleet = new_fleet()
     plain = plain_in_place_of(fleet, "a", "b", "c")

@@ -68,6 +68,31 @@ def kept(path: Path) -> list[bytes]:
 # ------------------------------------------------------------------ whose data
 
 
+def leave_log(member: Path) -> None:
+    (member / "wal").mkdir(parents=True)
+    (member / "wal" / f"{0:016x}-{0:016x}.wal").touch()
+
+
+@pytest.mark.parametrize("place", ["default/member", "member/member", "."])
+def test_a_log_one_level_off_is_named_until_the_directory_has_a_role(data: EtcdDirectory, place: str) -> None:
+    (data.path / "a-loop").symlink_to("a-loop")  # stands for what may not be entered
+    (data.path / "a-file").touch()
+    leave_log(data.path / place)
+
+    disk = data.look(running=False)
+
+    assert (disk.data, disk.misplaced) == (Data.ABSENT, str(data.path / place))
+    data.stamp("test", MINE)
+    assert data.look(running=False).misplaced == ""
+
+
+@pytest.mark.parametrize("place", ["member.bak", "eco/old/then/member", "eco/next/1/member"])
+def test_a_log_that_was_put_aside_is_not_misplaced(data: EtcdDirectory, place: str) -> None:
+    leave_log(data.path / place)
+
+    assert data.look(running=False).misplaced == ""
+
+
 def test_an_empty_directory_has_a_stamp_on_disk_before_it_is_reported(data: EtcdDirectory) -> None:
     disk = data.look(running=False)
 

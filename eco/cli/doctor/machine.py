@@ -11,8 +11,9 @@ import time
 from typing import TYPE_CHECKING
 
 from eco.cli.doctor.finding import advice, fine, wrong
+from eco.core.seeding import PUT_RIGHT
 from eco.errors import Unavailable
-from eco.etcd import install
+from eco.etcd import holdings, install
 from eco.status.brief import size
 
 if TYPE_CHECKING:
@@ -67,11 +68,15 @@ def disk(config: Config) -> Iterator[Finding]:
             yield wrong("data directory", f"{place} is a file", "move it away, or change eco.etcd.data-dir")
             return
         worst = _slowest_sync(place)
+        misplaced = "" if (directory / "member" / "wal").exists() else holdings.misplaced(directory)
     except OSError as fault:
         remedy = f"run this as the agent's user, or give user {os.geteuid()} the right to write there"
         yield wrong("data directory", f"{place} cannot be written: {fault.strerror}", remedy)
         return
-    yield fine("data directory", f"{directory} {'is there' if place == directory else 'can be made'}")
+    if misplaced:
+        yield wrong("data directory", f"etcd's data in {misplaced} is not read", PUT_RIGHT)
+    else:
+        yield fine("data directory", f"{directory} {'is there' if place == directory else 'can be made'}")
     free, largest = shutil.disk_usage(place).free, quota(config.etcd)
     if free < COPIES * largest:
         why = f"a full database of {size(largest)} needs {COPIES} times its size in a recovery"
