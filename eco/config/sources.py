@@ -8,9 +8,11 @@ of them a text is, the text itself tells.
 
 from __future__ import annotations
 
+import glob
 import re
 import shlex
 import socket
+from contextlib import suppress
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -23,13 +25,20 @@ if TYPE_CHECKING:
 
     from eco.config.tree import Plain
 
+SYSTEMD = (Path("/etc/systemd/system"), Path("/run/systemd/system"))
+"""Where a machine's own units and drop-ins lie, which go before those of packages (systemd.unit(5))."""
 
-def read(source: str | Path | Sequence[str]) -> Found:
+
+def read(source: str | Path | Sequence[str], systemd: Sequence[Path] = SYSTEMD) -> Found:
     """Gather the flags of a text, a file, or the words of a command line. Raises `ConfigError`."""
     if isinstance(source, Path):
-        return _text(read_text(source), source.name)
+        text = read_text(source)
+        if source.suffix == ".service":
+            _check_whole(source, systemd)
+        return _text(text, source.name)
     if isinstance(source, str):
-        return _text(source, "etcd.service")
+        printed = re.match(r"# /\S*/(\S+\.service)$", source, re.MULTILINE)  # as systemctl cat begins
+        return _text(source, printed[1] if printed else "etcd.service")
     return command(list(source), {}, "a command line")
 
 
@@ -98,8 +107,20 @@ def _filled(text: str, env: Mapping[str, str]) -> str:
 # ---------------------------------------------------------------- systemd
 
 
+def _check_whole(unit: Path, systemd: Sequence[Path]) -> None:
+    """Refuse a unit that other files amend or replace: which of them count, and in what order, systemd knows best."""
+    for directory in (unit.parent, *systemd):
+        others = sorted(directory.glob(f"{glob.escape(unit.name)}.d/*.conf"))
+        with suppress(OSError):
+            if (twin := directory / unit.name).is_file() and not twin.samefile(unit):
+                others.append(twin)
+        if others:
+            raise bad(unit.name, f"is overridden by {others[0]}; give all: systemctl cat {unit.stem} | eco import -")
+
+
 def _unit(text: str, name: str) -> Found:
-    """A unit, or what `systemctl cat` prints: later lines add to or replace earlier ones."""
+    """A unit, or what `systemctl cat` prints: later lines add to or replace earlier ones, and an empty one takes back
+    all of its kind."""
     env: dict[str, str] = {}
     files: list[str] = []
     start = ""
@@ -107,9 +128,9 @@ def _unit(text: str, name: str) -> Found:
     for key, value in _unit_lines(text):
         if key == "Environment":
             pairs = (_specified(pair, name).partition("=") for pair in _shell_words(value, {}))
-            env |= {variable: content for variable, _, content in pairs}
+            env = env | {variable: content for variable, _, content in pairs} if value else {}
         elif key == "EnvironmentFile":
-            files.append(_specified(value, name))
+            files = [*files, _specified(value, name)] if value else []
         elif key == "ExecStart" and value:
             start = value
     if not start:

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING
 import pytest
 import yaml
 
-from eco.config import etcd_flags, load
+from eco.config import etcd_flags, load, sources
 from eco.config.importing import importing
 from eco.core.model import Instance
 from eco.errors import ConfigError
@@ -347,6 +347,53 @@ def test_a_unit_reads_its_environment_file_after_its_own_lines(desk: Desk) -> No
 
     assert config.provider.me == "from-file"
     assert config.etcd.extra_flags == {"max-txn-ops": "5", "pre-vote": "false"}
+
+
+def test_a_unit_with_a_drop_in_beside_it_is_refused(desk: Desk) -> None:
+    drop_in = desk.directory / "etcd.service.d" / "override.conf"
+    drop_in.parent.mkdir()
+    drop_in.write_text("[Service]\nEnvironment=ETCD_DATA_DIR=/data/etcd\n")
+
+    assert f"{drop_in}; give all: systemctl cat etcd | eco import -" in refusal(unit(desk))
+
+
+@pytest.mark.parametrize("name", ["etcd.service.d/override.conf", "etcd.service"])
+def test_so_is_one_that_the_machine_overrides(desk: Desk, name: str) -> None:
+    own = desk.directory / "etc"
+    (own / "etcd.service.d").mkdir(parents=True)
+    (own / "etcd.service.d" / "override.conf.bak").touch()
+    assert sources.read(unit(desk), (own,)).flags
+
+    (own / name).write_text("[Service]\n")
+
+    with pytest.raises(ConfigError, match=f"overridden by .*etc/{name};"):
+        sources.read(unit(desk), (own,))
+
+
+@pytest.mark.parametrize(
+    ("drop_in", "flags"),
+    [
+        ("Environment=ETCD_DATA_DIR=/new", {"data-dir": "/new", "name": "a", "max-txn-ops": "5"}),
+        ("Environment=\nEnvironment=ETCD_NAME=b", {"name": "b", "max-txn-ops": "5"}),
+        ("EnvironmentFile=", {"data-dir": "/old", "name": "a"}),
+        ("ExecStart=\nExecStart=/opt/etcd --name b", {"data-dir": "/old", "name": "b", "max-txn-ops": "5"}),
+    ],
+)
+def test_drop_ins_count_as_systemctl_cat_prints_them(desk: Desk, drop_in: str, flags: dict[str, str]) -> None:
+    (desk.directory / "etcd3").write_text("ETCD_MAX_TXN_OPS=5\n")
+    printed = f"""\
+# /lib/systemd/system/etcd3.service
+[Service]
+Environment=ETCD_DATA_DIR=/old ETCD_NAME=a
+EnvironmentFile=-{desk.directory}/%p
+ExecStart=/usr/bin/etcd
+
+# /etc/systemd/system/etcd3.service.d/override.conf
+[Service]
+{drop_in}
+"""
+
+    assert sources.read(printed).flags == flags
 
 
 def test_a_unit_that_goes_through_a_shell(desk: Desk) -> None:
