@@ -145,7 +145,8 @@ class Store(Protocol):
     async def originals(self) -> tuple[tuple[str, int], ...]:
         """(name, size in bytes) of the original operator's backups at the root, `<name>_<revision:016x>_etcd.backup`,
         sorted by name. They are read, never written, changed or deleted. Whatever else has `etcd.backup` in its name
-        there is listed with them, so that a misnamed one is not overlooked; it is not even read."""
+        there is listed with them, so that a misnamed one is not overlooked; it is not even read. One that
+        cannot be reached just now, as behind a link that leads nowhere, has the size 0."""
 
     async def close(self) -> None:
         """Release what it holds; idempotent."""

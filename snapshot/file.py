@@ -143,9 +143,9 @@ class FileStore:
 
         The file is opened for each: nothing is held that a hanging call and a caller who left could fight over.
         """
-        path = self._root / (key if is_original(key) else named(key))
+        name = key if is_original(key) else named(key)
         offset = 0
-        while chunk := await self._ask(f"downloading {key}", partial(_read_at, path, offset)):
+        while chunk := await self._ask(f"downloading {key}", partial(_read_at, self._root, name, offset)):
             offset += len(chunk)
             yield chunk
 
@@ -291,7 +291,17 @@ def _read(path: Path) -> bytes | None:
         return None
 
 
+def _check_links(root: Path, name: str) -> None:
+    """Raise `Unavailable` for a link on the way that leads nowhere: its disk may only be unmounted."""
+    for path in (root / each for each in (Path(name), *Path(name).parents)):
+        if path.is_symlink() and not path.exists():
+            lacks = f"{path} is a link to {path.readlink()}, where nothing is"
+            raise Unavailable(f"{lacks}: mount that; or remove the link, if it is lost")
+
+
 def _list(root: Path, prefix: str) -> tuple[str, ...]:
+    """Below the prefix a link that leads nowhere is listed as a file: whether that name matters, the caller knows."""
+    _check_links(root, prefix)
     return tuple(sorted(os.path.relpath(path, root) for path in _files(root / prefix)))
 
 
@@ -325,10 +335,14 @@ def _delete(path: Path) -> None:
     _sync(path.parent)
 
 
-def _read_at(path: Path, offset: int) -> bytes:
-    with path.open("rb", buffering=0) as opened:
-        opened.seek(offset)
-        return opened.read(CHUNK)
+def _read_at(root: Path, name: str, offset: int) -> bytes:
+    try:
+        with (root / name).open("rb", buffering=0) as opened:
+            opened.seek(offset)
+            return opened.read(CHUNK)
+    except FileNotFoundError:
+        _check_links(root, name)
+        raise
 
 
 def _originals(root: Path) -> tuple[tuple[str, int], ...]:
@@ -338,6 +352,8 @@ def _originals(root: Path) -> tuple[tuple[str, int], ...]:
             with contextlib.suppress(FileNotFoundError):  # the original writes under such a name, too, and renames it
                 if is_like_original(entry.name) and entry.is_file():
                     found.append((entry.name, entry.stat().st_size))
+                elif is_like_original(entry.name) and entry.is_symlink() and not entry.is_dir():
+                    found.append((entry.name, 0))
     return tuple(sorted(found))
 
 

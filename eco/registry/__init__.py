@@ -85,7 +85,9 @@ _BEAT = "alive.json"
 TRIED = "tried.json"
 """What is replaced to see whether the beat could be. Nobody reads it."""
 _MANIFEST = re.compile(r"snapshots/([0-9]{8})/[0-9a-f]{16}-.+\.json")
-BACKUP = re.compile(rf"{_MANIFEST.pattern}|snapshots/[0-9]+/.+\.db\.zst")
+NO_FOLDER = re.compile(r"snapshots(/[0-9]{8})?")
+"""An object where a folder of snapshots belongs: a link that leads nowhere is listed so."""
+BACKUP = re.compile(rf"{_MANIFEST.pattern}|snapshots/[0-9]+/.+\.db\.zst|{NO_FOLDER.pattern}")
 """Without a charter, data that lacks its manifest is no upload that was cut short: somebody has brought it there."""
 _CHARTER = re.compile(r"charters/([0-9]{8})\.json")
 _ROSTER = re.compile(r"rosters/([0-9]{8})/([0-9]{8})(?:\.confirmed)?\.json")

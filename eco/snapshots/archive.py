@@ -30,7 +30,7 @@ from eco.core.model import ArchiveView, Seal, Snapshot
 from eco.errors import Bug, Corrupt, Refused, Unavailable
 from eco.formats import Newer, dump, parse
 from eco.ports import ORIGINAL
-from eco.registry import BACKUP
+from eco.registry import BACKUP, NO_FOLDER
 from eco.snapshots import naming, reading, sealing
 from eco.snapshots.keys import KeyFiles
 from eco.snapshots.writing import Writing
@@ -78,6 +78,11 @@ def _hollow(keys: frozenset[str]) -> dict[str, str]:
     return {naming.beside(key): f"the manifest {key} has no data beside it" for key in gone}
 
 
+def _shut(keys: frozenset[str]) -> dict[str, str]:
+    """The generations whose folder is none, with that reason."""
+    return {key: f"{key} is no folder: is it a link that leads nowhere?" for key in filter(NO_FOLDER.fullmatch, keys)}
+
+
 class Archive:
     """The snapshots of one cluster in a store; `eco.ports.Archive`, and `verify`."""
 
@@ -118,7 +123,7 @@ class Archive:
         view = ArchiveView(tuple(good), condemned, lived, unread=unread, reading=reading, misnamed=misnamed)
         if not good:
             return replace(view, stray=self._stray(keys))
-        return replace(view, condemned=view.above(_hollow(keys)) | condemned)
+        return replace(view, condemned=view.above(_hollow(keys) | _shut(keys)) | condemned)
 
     def _stray(self, keys: frozenset[str]) -> str:
         """The last object that may be part of a snapshot, and belongs to no manifest that was read."""

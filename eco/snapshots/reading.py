@@ -78,7 +78,8 @@ class _Reading:
         """Write the database without trailing hash, in blocks; it returns only when all agrees."""
         async with _behind("hashing", self._take) as take:  # the slowest stage, where no instruction does SHA-256
             await unpack(ahead(self._opened(self._counted(staged(chunks, self._stored.feed)))), take)
-        _expect("stored bytes", self._stored.size, self._snapshot.stored_size)
+        if self._snapshot.stored_size or not self._snapshot.original:  # else it was listed while it was out of reach
+            _expect("stored bytes", self._stored.size, self._snapshot.stored_size)
         if self._snapshot.original:
             await in_thread(self._write, self._raw.finish(required=False))
             return

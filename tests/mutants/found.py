@@ -2664,7 +2664,7 @@ FOUND = (
     mutant(
         "found: by hand: a manifest without data is not told of",
         "eco/snapshots/archive.py",
-        "view.above(_hollow(keys)) | condemned",
+        "view.above(_hollow(keys) | _shut(keys)) | condemned",
         "condemned",
         "tests/cli/test_snapshot.py::test_nor_in_the_place_of_one_whose_data_is_gone",
     ),

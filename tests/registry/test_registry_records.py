@@ -374,6 +374,14 @@ async def test_data_without_a_manifest_tells_of_an_earlier_cluster_where_no_char
         assert (await registry(store).look()).snapshots is told
 
 
+@pytest.mark.parametrize(("name", "told"), [("snapshots", True), ("snapshots/00000001", True), ("notes", False)])
+async def test_so_does_a_link_that_leads_nowhere_in_the_place_of_their_folder(name: str, *, told: bool) -> None:
+    store = holding()
+    store.objects[f"prod/{name}"] = b""
+
+    assert (await registry(store).look()).snapshots is told
+
+
 async def test_how_far_the_disks_had_come_outlasts_a_torn_beat_and_a_number_that_is_burnt_meanwhile() -> None:
     mine = registry(store := holding(OWNER, FOUNDED, Beat(7, "a", "t", generation=1, index=120)))
     await mine.look()

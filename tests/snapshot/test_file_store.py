@@ -559,6 +559,19 @@ async def test_what_lies_behind_a_link_is_listed_from_above_it(root: Path, tmp_p
     assert await FileStore(root).list("k/") == ("k/snapshots/one.json",)
 
 
+async def test_a_link_that_leads_nowhere_fails_only_who_looks_behind_it(root: Path, tmp_path: Path) -> None:
+    store = FileStore(root)
+    assert await store.create("k/cluster.json", b"{}")
+    for name in ("k/snapshots", "notes"):
+        (root / name).symlink_to(tmp_path / "unmounted")
+
+    assert await store.list("k/") == ("k/cluster.json", "k/snapshots")
+    assert await store.originals() == ()
+    for prefix in ("k/snapshots/", "k/snapshots/00000001/"):
+        with pytest.raises(Unavailable, match=r"k/snapshots is a link to .*unmounted, where nothing is"):
+            await store.list(prefix)
+
+
 async def test_what_cannot_be_looked_at_is_not_listed_as_a_file(root: Path) -> None:
     """It may be a directory. Where a share does not tell with the name, any fault of its server is of this kind."""
     store = FileStore(root)
