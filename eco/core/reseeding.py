@@ -402,8 +402,10 @@ def _undone(view: View, restored: Restored, source: DataSet | Snapshot) -> Chart
 
 def _passed_over(view: View, archive: ArchiveView, source: DataSet | Snapshot) -> list[str]:
     """The snapshots of no use that would have come before this one. The listing may be older than my attempts with
-    them, and the names of the original operator's tell no order."""
+    them, and the names of the original operator's tell no order. A misnamed one would come before none of ours."""
     tried = view.o.work.hopeless.keys() & {*archive.condemned, *(s.key for s in archive.snapshots)}
+    if archive.misnamed and isinstance(source, Snapshot) and source.original:
+        tried.add(archive.misnamed)
     return sorted(tried | {key for key in archive.condemned if key > reference(source)})
 
 

@@ -66,6 +66,13 @@ def test_so_is_one_of_the_original_operators_whose_name_tells_no_order() -> None
     assert said(older, archive, work=Work(2, hopeless={newer: "it is corrupt"})).endswith(newer)
 
 
+def test_a_misnamed_backup_is_named_where_it_might_have_come_first() -> None:
+    older, misnamed = Snapshot("z_0000000000000028_etcd.backup", 40, stored_size=1), "plain_61_etcd.backup"
+
+    assert said(older, ArchiveView((older,), misnamed=misnamed)).endswith(f"restored from: {misnamed}")
+    assert misnamed not in said(archive=replace(ARCHIVE, misnamed=misnamed))
+
+
 def test_no_seconds_are_told_of_a_snapshot_that_may_have_been_lent_to_the_next_generation() -> None:
     assert "up to 60 s" in said()
     assert "up to" not in said(alive=replace(BEAT, generation=2))
