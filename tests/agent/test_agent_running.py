@@ -527,12 +527,12 @@ def test_a_node_with_data_keeps_its_authority_although_a_call_fails(config: Conf
     elsewhere = dataclasses.replace(etcd, data_dir=etcd.data_dir.with_name("another"))
     assert run(dataclasses.replace(config, etcd=etcd, store=MemoryStore())) == OK
     assert run(dataclasses.replace(config, etcd=elsewhere)) == OK
-    (etcd.data_dir / "member").mkdir()
+    (etcd.data_dir / "member" / "wal").mkdir(parents=True)
     trusted = etcd.data_dir / "eco" / "tls" / "ca-1.crt"
     mine = trusted.read_text()
 
     for number in range(4):
-        with stumbling(number, etcd.data_dir / "member", ("stat",)):
+        with stumbling(number, etcd.data_dir / "member" / "wal", ("stat",)):
             run(dataclasses.replace(config, etcd=etcd))
 
         assert trusted.read_text() == mine
