@@ -82,8 +82,8 @@ _OPEN = (
 )
 _LATER = (
     "the snapshot {} is of a later generation than the one that serves, which lacks its writes, and it would come first"
-    " in a recovery: to go on from it, stop eco on all nodes, move their data away and run `eco recover --yes`; else"
-    " move the snapshots of that generation out of the store"
+    " in a recovery: to go on from it, stop eco on all nodes, move their data away, start eco and run"
+    " `eco recover --yes`; else move the snapshots of that generation out of the store"
 )
 TIRED = 3
 """Failures in a row after which another node takes over."""

@@ -26,8 +26,8 @@ if TYPE_CHECKING:
 
 _ETCD = "eco.etcd"
 _LOCK = "eco.tls.passphrase-file"
-_DEAREST = 12
-"""A cost of bcrypt that takes about half a second, of the two that an agent's question has. Each more doubles that."""
+_DEAREST = 13
+"""A cost of bcrypt that takes about a second, of the two that an agent's question has. Each more doubles that."""
 
 
 @dataclass(frozen=True)
@@ -202,12 +202,13 @@ def _locked_out(eco: Eco) -> Iterator[Finding]:
     flags, clients = eco.etcd.extra_flags, eco.etcd.client_transport_security
     by_password = eco.etcd.init_acl.given and not (clients.own or clients.client_cert_auth)
     if by_password and int(flags.get("bcrypt-cost", 0)) > _DEAREST:
-        hint = f"makes a log-in take longer than the agents wait; write {_DEAREST} at most, or use client certificates"
+        hint = f"makes a log-in take as long as the agents wait; write {_DEAREST} at most, or use client certificates"
         yield Finding((f"{_ETCD}.extra-flags.bcrypt-cost",), flags["bcrypt-cost"], hint)
     allowed = flags.get("client-cert-allowed-hostname", "")
-    if allowed and clients.own and {*HERE, *eco.tls.names}.isdisjoint(allowed.split(",")):
+    own = {name.lower() for name in (*HERE, *eco.tls.names, eco.etcd.advertise_address, eco.listen_address)}
+    if allowed and clients.own and own.isdisjoint(allowed.lower().split(",")):
         paths = (f"{_ETCD}.extra-flags.client-cert-allowed-hostname", "eco.tls.names")
-        yield Finding(paths, allowed, "shuts the agents out, whose certificates lack it; add it to eco.tls.names")
+        yield Finding(paths, allowed, "shuts out agents whose certificates lack it; add it to eco.tls.names")
 
 
 def _access(etcd: EtcdConfig) -> Iterator[Finding]:

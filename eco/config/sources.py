@@ -109,7 +109,8 @@ def _filled(text: str, env: Mapping[str, str]) -> str:
 
 def _check_whole(unit: Path, systemd: Sequence[Path]) -> None:
     """Refuse a unit that other files amend or replace: which of them count, and in what order, systemd knows best."""
-    for directory in (unit.parent, *systemd):
+    installed = unit.absolute().parent.parts[-2:] == ("systemd", "system")  # else it is a copy, of whichever machine
+    for directory in (unit.parent, *(systemd if installed else ())):
         others = sorted(directory.glob(f"{glob.escape(unit.name)}.d/*.conf"))
         with suppress(OSError):
             if (twin := directory / unit.name).is_file() and not twin.samefile(unit):

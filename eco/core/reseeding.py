@@ -58,6 +58,7 @@ from eco.core.survivors import (
     preceding,
     reference,
     unusable,
+    vanished,
 )
 from eco.core.view import LOST, Evidence, View
 
@@ -382,6 +383,8 @@ def loss(view: View, side: Side, restored: Restored, source: DataSet | Snapshot)
         says += "; so may earlier ones, which the others took before this data was forced, or since"
     if other := fork(view, source):
         says += f"; so is {other.lacked}"
+    if vanished(view) > source.generation:
+        says += f"; so is all that generation {vanished(view)} has written, of which nothing is left"
     if undone := _undone(view, restored, source):
         says += f"; what generation {undone.number} went without, as it began from {undone.source}, is back"
         says += " up to that revision"

@@ -252,15 +252,17 @@ def _traced(view: View) -> str:
     if told <= view.newest:
         return ""
     traces = f"the store holds traces of generation {told}, and my data is of generation {view.generation}"
-    then = "goes on" if view.founded_since(view.newest) else "gives my own charter back, and a second time goes on"
-    return f"{traces}: awaiting its charter, or a member of it; if none is left, eco recover --yes {then}"
+    goes_on = "eco recover --yes (twice, if need be) goes on from the best that is left, which may give my data up"
+    keeps = "to keep mine, move alive.json and all that is filed under that number out of the store, and restart eco"
+    return f"{traces}: awaiting its charter, or a member of it; if none is left, {goes_on}; {keeps}"
 
 
 def _skipped(view: View) -> str:
     """An order passes over numbers behind my generation, of which snapshots alone may tell."""
-    orders, archive = view.registry.orders if view.registry is not None else (), view.o.archive
-    skips = any(order.number > view.newest + 1 for order in orders) and not view.quorum_seen
-    if not skips or not isinstance(archive, Unknown):
+    registry, archive = view.registry, view.o.archive
+    if registry is None or not registry.manifests or view.quorum_seen or not isinstance(archive, Unknown):
+        return ""
+    if all(order.number <= view.newest + 1 for order in registry.orders):
         return ""
     return f"a recovery is ordered, and the snapshots in the store are not known: {archive.because}"
 

@@ -261,11 +261,17 @@ def no_source(view: View) -> str:
 def lossless(view: View) -> bool:
     """The frozen voters' logs hold every write that any quorum acknowledged (Raft 5.4.1: each quorum shares a voter
     with them in every set that may be in force, and the last entry ranks them)."""
-    if any(order.snapshot for order in view.orders) or view.records_lag:
+    if any(order.snapshot for order in view.orders) or view.records_lag or vanished(view):
         return False
     sets = view.voter_sets
     proven = all(sum(readable(view, v) for v in voters) + majority(len(voters)) > len(voters) for voters in sets)
     return bool(sets) and proven and not _forgotten(view)
+
+
+def vanished(view: View) -> int:
+    """The generation that gave the last sign of life, where nothing else is known of it; else 0."""
+    beaten = view.registry.alive.generation if view.registry is not None else 0
+    return beaten if beaten > view.newest else 0
 
 
 def complete(view: View, memory: Memory) -> bool:

@@ -1144,10 +1144,10 @@ class View:
         """How far my member has come: its applied index, the bytes of its database while etcd runs, and etcd's memory.
 
         While etcd builds its index from a database it answers nothing, for minutes where that has millions of keys, and
-        only its memory grows. That cannot go on for ever.
+        only its memory grows. That cannot go on for ever. A step of it outweighs any files, which may have been more.
         """
         grown = self.o.process.footprint // GROWTH if isinstance(self.o.process, Running) else 0
-        return (self.mine.mine.applied_index if self.mine else 0) + (self.disk.size if self.disk else 0) + grown
+        return (self.mine.mine.applied_index if self.mine else 0) + (self.disk.size if self.disk else 0) + (grown << 36)
 
     @property
     def upgrading(self) -> bool:

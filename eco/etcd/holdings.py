@@ -212,9 +212,17 @@ def misplaced(directory: Path) -> str:
         below = sorted(entry.name for entry in islice(entries, _NEIGHBOURS))
     for place in (directory, *(directory / name / "member" for name in below)):
         with suppress(OSError):
-            if wal.segments_if_any(place / "wal"):
+            if wal.segments_if_any(place / "wal") and not _is_unused(place / DATABASE):
                 return os.fsencode(place).decode(errors="replace")
     return ""
+
+
+def _is_unused(database: Path) -> bool:
+    """Whether it is of a cluster of one that nobody has written to, as a package leaves it. Raises `OSError`."""
+    with suppress(Corrupt, FileNotFoundError):
+        read = bolt.read(database)
+        return read.revision <= 1 and len(read.members) == 1 and not read.authentication
+    return False
 
 
 def sent_to(member: Path) -> list[Path]:

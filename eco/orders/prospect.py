@@ -96,6 +96,7 @@ def prospect(o: Observation, policy: Policy, order: Order | None = None) -> Pros
     breach = survivors.breach(ordered)
     obstacle = forgotten(view) or _obstacle(ordered, source, policy)
     generation = newest_held(view) if forgotten(view) else view.charter.number if view.charter else 0
+    adopted = _adopted(as_it_is)
     return Prospect(
         cluster=o.cluster,
         generation=generation,
@@ -105,13 +106,20 @@ def prospect(o: Observation, policy: Policy, order: Order | None = None) -> Pros
         voter_sets=tuple(tuple(_voter(as_it_is, v) for v in voters) for voters in as_it_is.voter_sets),
         blind=blindness(o),
         breach=breach,
-        obstacle=obstacle,
-        source=_source(ordered, source),
-        loss=_loss(ordered, source),
+        obstacle="" if adopted else obstacle,
+        source=adopted or _source(ordered, source),
+        loss="all that only the backups in the store hold would be lost" if adopted else _loss(ordered, source),
         remedies=_remedies(ordered, source) if obstacle or not breach else (),
         orders=ordered.orders,
         replaced=_replaced(ordered),
     )
+
+
+def _adopted(view: View) -> str:
+    """The plain data that waits beside backups, and that this order would have started (decision 58)."""
+    holders = [r.name for r in view.reports.values() if r.situation == Situation.DORMANT.value and not r.generation]
+    beside = view.registry is not None and view.registry.snapshots and view.charter is None
+    return f"the data of {listed(sorted(holders))}, as it is" if holders and beside and view.may_begin_empty else ""
 
 
 def _obstacle(view: View, source: DataSet | Snapshot | None, policy: Policy) -> str:
@@ -314,6 +322,8 @@ def _loss(view: View, source: DataSet | Snapshot | None) -> str:
         return "everything that the cluster held would be lost: it would begin empty"
     if source is None or view.charter is None:
         return ""
+    if later := survivors.vanished(view):
+        return f"all that generation {later} has written would be lost: nothing is left of it"
     if survivors.complete(view, _remembered(view)):
         acknowledged = f"nothing that generation {view.charter.number} has acknowledged"
         return f"{acknowledged} would be lost: the logs that are left include every quorum's"

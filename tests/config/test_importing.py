@@ -362,12 +362,16 @@ def test_so_is_one_that_the_machine_overrides(desk: Desk, name: str) -> None:
     own = desk.directory / "etc"
     (own / "etcd.service.d").mkdir(parents=True)
     (own / "etcd.service.d" / "override.conf.bak").touch()
-    assert sources.read(unit(desk), (own,)).flags
+    installed = desk.directory / "lib" / "systemd" / "system" / "etcd.service"
+    installed.parent.mkdir(parents=True)
+    installed.write_text(unit(desk).read_text())
+    assert sources.read(installed, (own,)).flags
 
     (own / name).write_text("[Service]\n")
 
+    assert sources.read(unit(desk), (own,)).flags, "a copy may be of another machine"
     with pytest.raises(ConfigError, match=f"overridden by .*etc/{name};"):
-        sources.read(unit(desk), (own,))
+        sources.read(installed, (own,))
 
 
 @pytest.mark.parametrize(

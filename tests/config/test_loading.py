@@ -142,11 +142,11 @@ def test_a_cluster_that_nobody_could_join_is_refused(desk: Desk) -> None:
 def test_a_log_in_that_outlasts_the_agents_patience_is_refused(desk: Desk) -> None:
     users = "init-acl: {root-password: secret}\n    extra-flags: {bcrypt-cost: %d}"
 
-    (problem,) = desk.problems(desk.with_line(users % 13, "etcd"))
+    (problem,) = desk.problems(desk.with_line(users % 14, "etcd"))
 
-    assert "write 12 at most" in problem
-    desk.surprises(desk.with_line(users % 12, "etcd"))
-    desk.surprises(desk.with_line(f"{users % 13}\n    client-transport-security: {{auto-tls: true}}", "etcd"))
+    assert "write 13 at most" in problem
+    desk.surprises(desk.with_line(users % 13, "etcd"))
+    desk.surprises(desk.with_line(f"{users % 14}\n    client-transport-security: {{auto-tls: true}}", "etcd"))
 
 
 def test_an_allowed_name_that_the_agents_certificates_lack_is_refused(desk: Desk) -> None:
@@ -155,7 +155,7 @@ def test_an_allowed_name_that_the_agents_certificates_lack_is_refused(desk: Desk
     (problem,) = desk.problems(desk.with_line(only, "etcd"))
 
     assert "add it to eco.tls.names" in problem
-    desk.surprises(desk.with_line(only, "etcd") + "  tls: {names: [api.example]}\n")
+    desk.surprises(desk.with_line(only, "etcd") + "  tls: {names: [API.example]}\n")
 
 
 def test_a_patience_that_is_never_needed_is_said(desk: Desk) -> None:

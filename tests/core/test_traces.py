@@ -436,6 +436,18 @@ def test_a_learner_in_the_middle_of_a_big_snapshot_is_not_removed() -> None:
     assert isinstance(stuck.step, RemoveMember)
 
 
+def test_memory_that_grows_is_progress_although_the_files_were_more() -> None:
+    """A leader may send its database twice, and the second one is thrown away while the first is read."""
+    o = observation(World(Lies.LEARNER, Runs.RUNNING, Book.CONFIRMED, peers((Says.VOTER, Seat.VOTER))))
+    assert isinstance(o.disk, Known)
+    twice = replace(o, disk=Known(replace(o.disk.value, size=16 << 30)))
+
+    def grown(by: int) -> int:
+        return View(replace(o, process=Running(1, 0.0, footprint=by))).progress
+
+    assert grown(0) == grown(1 << 20) < View(twice).progress < grown(16 << 20)
+
+
 def test_a_learner_that_has_caught_up_is_not_removed_for_one_unanswered_look() -> None:
     """In an idle cluster nothing grows: it has nowhere to go."""
     world = leading((Says.VOTER, Seat.VOTER), (Says.STRANGER, Seat.LEARNER), book=Book.UNKNOWN)

@@ -208,7 +208,25 @@ def test_a_cluster_of_one_is_adopted_beside_backups(new_fleet: Callable[..., Fle
     fleet.start()
     if keys < 20:
         b.explains("at revision 6.*--accept-data-loss", BIRTH)
-        recover(b, "--accept-data-loss", "--yes")
+        said = " ".join(recover(b, "--accept-data-loss", "--yes").stdout.split())
+        assert "would begin from the data of b" in said
+        assert "that only the backups in the store hold would be lost" in said
 
     fleet.healthy(BIRTH)
     assert len(fleet["a"].etcd.everything("mine/")) == keys
+
+
+def test_what_debians_package_leaves_one_level_below_is_in_nobodys_way(
+    new_fleet: Callable[..., Fleet], tmp_path: Path
+) -> None:
+    fleet = new_fleet("a")
+    stocked(fleet, tmp_path)
+    a = fleet["a"]
+    leave_a_cluster_of_one(a)
+    (a.data / "default").mkdir()
+    (a.data / "member").rename(a.data / "default" / "member")
+
+    fleet.start()
+
+    fleet.healthy(BIRTH)
+    assert len(a.etcd.everything("original/")) == 20

@@ -739,7 +739,6 @@ def test_an_old_majority_does_not_start_beside_the_traces_of_a_later_generation(
         c.power_on()
         await stage.for_seconds(LONG)
         if not stage.judge.charters:
-            assert "a second time goes on" in because(b)
             await recover(stage, "b")
             await stage.for_seconds(LONG)
             stage.store.listing = 30.0
@@ -752,5 +751,24 @@ def test_an_old_majority_does_not_start_beside_the_traces_of_a_later_generation(
         await recover(stage, "b")
         await stage.until(founded(3), LONG, "recovered")
         assert "snapshots/00000002/" in stage.judge.charters[3].source
+
+    told("abc", story, loses=True)
+
+
+def test_a_later_generation_of_which_only_a_sign_of_life_is_left_is_told_as_lost() -> None:
+    async def story(stage: Stage) -> None:
+        await old_disks_come_back(stage)
+        restore(stage, {key: data for key, data in stage.store.objects.items() if key.endswith("alive.json")})
+        for name in "bc":
+            stage.machines[name].power_on()
+
+        for _ in range(2):
+            await stage.for_seconds(LONG)
+            await recover(stage, "b")
+
+        await stage.until(founded(3), LONG, "recovered")
+        loss = stage.judge.charters[3].loss
+        assert loss is not None
+        assert "all that generation 2 has written" in loss.says
 
     told("abc", story, loses=True)
