@@ -261,7 +261,7 @@ def no_source(view: View) -> str:
 def lossless(view: View) -> bool:
     """The frozen voters' logs hold every write that any quorum acknowledged (Raft 5.4.1: each quorum shares a voter
     with them in every set that may be in force, and the last entry ranks them)."""
-    if any(order.snapshot for order in view.orders) or view.records_lag or vanished(view):
+    if any(order.snapshot for order in view.orders) or view.records_lag:
         return False
     sets = view.voter_sets
     proven = all(sum(readable(view, v) for v in voters) + majority(len(voters)) > len(voters) for voters in sets)
@@ -278,7 +278,7 @@ def complete(view: View, memory: Memory) -> bool:
     """Whether the frozen logs prove that nothing is missing, and nobody has called more committed than they reach."""
     generation, index = memory.cautions.committed
     reach = max((s.last_index for s in data_sets(view) if s.generation == generation), default=0)
-    return lossless(view) and (generation != view.newest or index <= reach)
+    return lossless(view) and not vanished(view) and (generation != view.newest or index <= reach)
 
 
 def _forgotten(view: View) -> bool:

@@ -713,6 +713,11 @@ def because(machine: Machine) -> str:
     return machine.agent.decision.because
 
 
+def third(stage: Stage) -> str:
+    """What the first charter calls the voter that is neither b nor c: it may hold the later generation."""
+    return next(voter.name for voter in stage.judge.charters[1].founders if voter.name not in ("b", "c"))
+
+
 async def old_disks_come_back(stage: Stage) -> None:
     """Generation 2 is saved, and lost with all its disks; b and c are off, on copies of those of generation 1."""
     _, b, c = stage.machines.values()
@@ -748,8 +753,8 @@ def test_an_old_majority_does_not_start_beside_the_traces_of_a_later_generation(
         assert (b.process, c.process) == (None, None)
         assert "traces of generation 2" in because(b)
 
-        await recover(stage, "b")
-        await stage.until(founded(3), LONG, "recovered")
+        await recover(stage, "b", third(stage))
+        await stage.until(founded(3), 2 * LONG, "recovered")
         assert "snapshots/00000002/" in stage.judge.charters[3].source
 
     told("abc", story, loses=True)
@@ -762,11 +767,12 @@ def test_a_later_generation_of_which_only_a_sign_of_life_is_left_is_told_as_lost
         for name in "bc":
             stage.machines[name].power_on()
 
-        for _ in range(2):
-            await stage.for_seconds(LONG)
-            await recover(stage, "b")
+        await stage.for_seconds(LONG)
+        await recover(stage, "b")
+        await stage.for_seconds(LONG)
+        await recover(stage, "b", third(stage))
 
-        await stage.until(founded(3), LONG, "recovered")
+        await stage.until(founded(3), 2 * LONG, "recovered")
         loss = stage.judge.charters[3].loss
         assert loss is not None
         assert "all that generation 2 has written" in loss.says
