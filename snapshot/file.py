@@ -51,6 +51,9 @@ T = TypeVar("T")
 DEADLINE = 5.0
 """Seconds that a call may take."""
 
+SLOWEST = 64 << 10
+"""Bytes a second that an upload is given time for. They are compressed."""
+
 LANES = 4
 """Calls at once, and the threads that may hang at most."""
 
@@ -130,7 +133,7 @@ class FileStore:
             async with contextlib.aclosing(sized):
                 async for portion in sized:
                     since = clock.now()
-                    await self._ask("uploading", partial(_append, temporary, portion))
+                    await self._ask("uploading", partial(_append, temporary, portion), more=len(portion) / SLOWEST)
                     writing += clock.now() - since
             name = named(key())
             return await self._ask(f"creating {name}", partial(_publish, self._root, name, temporary))
@@ -164,12 +167,12 @@ class FileStore:
     async def close(self) -> None:
         """Nothing is held; a hanging thread ends with the process."""
 
-    async def _ask(self, what: str, work: Callable[[], T]) -> T:
-        """Run `work` in a thread of its own, within the deadline, with its faults in our words."""
+    async def _ask(self, what: str, work: Callable[[], T], *, more: float = 0.0) -> T:
+        """Run `work` in a thread of its own, within the deadline and `more` seconds, with its faults in our words."""
         try:
-            return await self._lanes.do(partial(self._in_root, work), self._deadline)
+            return await self._lanes.do(partial(self._in_root, work), self._deadline + more)
         except TimeoutError:
-            late = f"the directory {self._root} gave no answer within {self._deadline:g} s while {what}"
+            late = f"the directory {self._root} gave no answer within {self._deadline + more:.3g} s while {what}"
             raise Unavailable(f"{late}: see whether its file server is well") from None
         except OSError as fault:
             raise _in_words(fault, f"the directory {self._root} failed while {what}") from fault

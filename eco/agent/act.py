@@ -127,6 +127,7 @@ class Actor(Struct, frozen=True):
                 return await self._start(Start(step.because), o)
             case Rewrite():
                 await world.child.stop(GRACE)
+                world.care.note(spared=step.spared)
                 world.care.begin()
                 return "etcd is stopped, and its database is being rewritten"
             case Resume():

@@ -263,7 +263,8 @@ def _restart(view: View, memory: Memory, policy: Policy, because: str) -> Step:
 
 def _start(view: View, memory: Memory, policy: Policy, because: str) -> Step:
     process = view.o.process
-    if view.o.upkeep.rewriting:
+    needed = view.o.upkeep.spared and leaderless(view, memory) >= policy.leaderless
+    if view.o.upkeep.rewriting and not needed:
         return Hold("my database is being rewritten without its free room: etcd is started again after that")
     if isinstance(process, Stopped) and process.not_before > view.o.now:
         return Hold(f"etcd ended ({process.words}); next try in {process.not_before - view.o.now:.0f} s")

@@ -781,7 +781,8 @@ class Upkeep(Struct, frozen=True):
     """What the work beside the loop does for my etcd, and has found out about it.
 
     `rewriting`: its database is being rewritten without the room that is free in it, and nothing may start etcd;
-    that may be tried again from `not_before` on. `window`: this is the time of day for it. `asked`: a person wants it.
+    it was `spared` by a quorum when that began, and may be tried again from `not_before` on.
+    `window`: this is the time of day for it. `asked`: a person wants it.
     `sync` is how many seconds etcd lately took to have its log on the disk, None where nobody can say. `compared` are
     the last two comparisons of the members' data, made by the leader's agent one right after the other. `saved` is
     when the newest snapshot was last known to hold everything, on the observation's clock; `saves`: there are any;
@@ -795,6 +796,7 @@ class Upkeep(Struct, frozen=True):
     """
 
     rewriting: bool = False
+    spared: bool = False
     not_before: float = 0.0
     window: bool = False
     asked: bool = False

@@ -21,6 +21,7 @@ from typing import TYPE_CHECKING
 from eco.core.agreement import stays_doubted
 from eco.core.membership import is_missing, reason_to_leave, successor
 from eco.core.model import Holding, Running, Stopped
+from eco.core.quorum import has_quorum
 from eco.core.seeding import listed
 from eco.core.setups import objection, rest
 from eco.core.steps import Hold, MoveLeader, Restart, Rewrite, Step
@@ -151,7 +152,8 @@ def renew(view: View, memory: Memory, policy: Policy, because: str) -> Step | No
         return MoveLeader(heir.id, view.name_of(heir), "my etcd is to be started anew: hand leadership over first")
     if view.outdated:
         return Restart(f"start etcd anew, in its turn, for {memory.outdated}", renews=True)
-    return Rewrite(f"start etcd anew, in its turn, for {memory.outdated}")
+    spared = has_quorum([m.id for m in view.voters], view.healthy - {view.my_id})
+    return Rewrite(f"start etcd anew, in its turn, for {memory.outdated}", spared)
 
 
 def alarms(view: View) -> tuple[str, ...]:

@@ -112,9 +112,11 @@ class Restart(Struct, frozen=True):
 
 class Rewrite(Struct, frozen=True):
     """Stop the etcd that serves, and begin to rewrite its database without the room that is free in it, beside the
-    loop. It is started again when that has come to its end, whatever came of it."""
+    loop. It is started again when that has come to its end, whatever came of it. Where it is `spared`, the others are
+    a quorum: it is given up if they lose that."""
 
     because: str
+    spared: bool = False
 
 
 class Resume(Struct, frozen=True):

@@ -160,8 +160,9 @@ def _wanted_back(step: Adopt, view: View) -> bool:
 
 
 def _start(step: Start, view: View) -> str:
-    disk = view.disk
-    if disk is None or not isinstance(view.o.process, Stopped) or view.o.upkeep.rewriting:
+    disk, upkeep = view.disk, view.o.upkeep
+    busy = upkeep.rewriting and (view.quorum_seen or not upkeep.spared)  # else the step ends that first
+    if disk is None or not isinstance(view.o.process, Stopped) or busy:
         return "I3: my data directory is unknown, or etcd runs, or its database is being rewritten"
     stamp = disk.stamp
     if step.charter is not None or step.join is not None:

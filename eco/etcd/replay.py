@@ -42,9 +42,6 @@ if TYPE_CHECKING:
 
     from eco.etcd.install import Binaries
 
-STALL = 60.0
-"""Seconds without progress after which etcd counts as stuck."""
-
 _CHECKPOINTS = "experimental-enable-lease-checkpoint"
 _DECISIVE = ("max-learners", _CHECKPOINTS, f"{_CHECKPOINTS}-persist")
 """A learner too many is refused only when its entry is applied, and later entries rest on that. Without the others,
@@ -138,9 +135,9 @@ def _sockets(data: Path) -> Iterator[Path]:
 
 
 async def _applied(process: Process, socket: Path, log: Path, until: int, progress: Callable[[int], None]) -> None:
-    """Wait until the entry is applied."""
-    loop = asyncio.get_running_loop()
-    reached, worked, deadline = -1, None, loop.time() + patience(log.parent / MEMBER / DATABASE)
+    """Wait until the entry is applied. Opening the database shows no progress, nor does an entry that empties it."""
+    loop, stall = asyncio.get_running_loop(), patience(log.parent / MEMBER / DATABASE)
+    reached, worked, deadline = -1, None, loop.time() + stall
     while reached < until:
         if process.returncode is not None:
             exit_, words = end(process.returncode, log)
@@ -155,7 +152,7 @@ async def _applied(process: Process, socket: Path, log: Path, until: int, progre
         applied = _APPLIED.search(metrics)
         index, work = (int(float(applied[1])), _WORK.findall(metrics)) if applied else (reached, worked)
         if (index, work) != (reached, worked):
-            worked, deadline = work, loop.time() + STALL
+            worked, deadline = work, loop.time() + stall
         if index > reached:
             reached = index
             progress(index)

@@ -7,11 +7,17 @@ from typing import TYPE_CHECKING
 
 import pytest
 
+from tests.e2e.harness import merged
 from tests.e2e.patience import eventually
+from tests.e2e.processes import etcd_binary
+from tests.e2e.recovery import QUICK, power_off
 from tests.e2e.test_etcd_alarms import MEGABYTE, member_size
 from tests.e2e.test_new_settings import ALL_IN_TURN, ELECTION
 
 if TYPE_CHECKING:
+    from collections.abc import Callable
+    from pathlib import Path
+
     from tests.e2e.harness import Fleet
 
 pytestmark = pytest.mark.long
@@ -46,3 +52,23 @@ def test_databases_are_rewritten_one_after_the_other_and_no_client_waits(trio: F
     assert order[-1] == first.name
     assert gap < ELECTION
     assert trio.ids() == ids
+
+
+def test_a_rewrite_is_given_up_when_the_quorum_needs_its_member(
+    new_fleet: Callable[..., Fleet], tmp_path: Path
+) -> None:
+    (tmp_path / "etcd").symlink_to(etcd_binary())
+    (tmp_path / "etcdutl").write_text("#!/bin/sh\nexec sleep 600\n")  # as on a large database
+    (tmp_path / "etcdutl").chmod(0o755)
+    fleet = new_fleet(extra=merged(QUICK, {"etcd": {"binary": str(tmp_path / "etcd")}})).born()
+    busy, lost = fleet.followers()
+    busy.ask("defragment")
+    eventually(lambda: busy.status()["rewriting"], 60, "its database is being rewritten", explain=fleet.picture)
+
+    power_off([lost])
+
+    busy.serves(within=30)
+    assert not busy.status()["rewriting"]
+    fleet.ledger.flowing()
+    lost.revive()
+    fleet.healthy(60)

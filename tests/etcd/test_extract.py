@@ -859,7 +859,7 @@ async def test_a_log_that_is_slow_to_apply_is_not_taken_for_one_that_is_stuck(
             put = {"request_put": {"key": b"slow"}}
             await bench.stored.call(server, "KV.Txn", "TxnRequest", compare=[unchanged] * 10, success=[put])
         server.kill()
-    monkeypatch.setattr(replay, "STALL", 2.0)
+    monkeypatch.setattr(replay, "patience", lambda _: 2.0)
 
     assert (await bench.extract(server.directory / "member")).how is How.WHOLE
 

@@ -47,7 +47,7 @@ UPKEEP = (
     mutant(
         "etcd is started on a database that is being rewritten",
         VETTING,
-        "if disk is None or not isinstance(view.o.process, Stopped) or view.o.upkeep.rewriting:",
+        "if disk is None or not isinstance(view.o.process, Stopped) or busy:",
         "if disk is None or not isinstance(view.o.process, Stopped):",
         f"{RULES}nothing_starts_etcd_on_a_database_that_is_being_rewritten",
     ),

@@ -654,3 +654,19 @@ async def test_what_is_closed_to_the_agents_inside_their_directory_is_named() ->
 
         with as_agent(), pytest.raises(Refused, match=f"Permission denied at {share}/etcd; give"):
             await FileStore(share).list("etcd/")
+
+
+async def test_a_slow_share_is_given_time_for_what_is_uploaded(root: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    sync, slow = os.fsync, iter([1.5])
+
+    def slowly(file: int) -> None:
+        time.sleep(next(slow, 0) if os.fstat(file).st_size >= LOCAL_PART else 0)
+        sync(file)
+
+    async def parts() -> AsyncIterator[bytes]:
+        yield bytes(LOCAL_PART)
+
+    monkeypatch.setattr(os, "fsync", slowly)
+
+    assert await FileStore(root, deadline=1.0).upload(parts(), lambda: "k/large")
+    assert not list(slow)
