@@ -52,7 +52,7 @@ def holey(world: World = mine_is_due, **changes: Any) -> Observation:
 
 
 def test_a_database_of_which_much_is_free_is_rewritten_in_its_turn() -> None:
-    assert settled(holey()).step == Rewrite("start etcd anew, in its turn, for a defragmented database")
+    assert settled(holey()).step == Rewrite("start etcd anew, in its turn, for a defragmented database", spared=True)
     waiting = replace(mine_is_due, peers=(replace(WELL[0], says=Says.VOTER), WELL[1]))
     decision = settled(holey(waiting))
     assert isinstance(decision.step, Hold)
