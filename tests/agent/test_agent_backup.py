@@ -230,10 +230,10 @@ async def test_one_follows_when_authentication_is_turned_on_and_etcd_is_asked_no
     assert sum(asked.startswith("log-in") for asked in stage.etcd.asked) == 2
 
 
-async def of_an_earlier_generation(stage: Stage, index: int, *, authentication: bool) -> None:
+async def of_another_generation(stage: Stage, index: int, *, generation: int = 1, authentication: bool = False) -> None:
     await stage.archive.save(
         streamed(database(index, authentication=authentication)),
-        generation=1,
+        generation=generation,
         cluster_id="old",
         registry_id="r",
         by="b",
@@ -247,16 +247,7 @@ async def of_an_earlier_generation(stage: Stage, index: int, *, authentication: 
 async def test_a_snapshot_of_a_later_generation_than_the_one_that_serves_is_an_alarm(
     stage: Stage, generation: int, *, is_told: bool
 ) -> None:
-    await stage.archive.save(
-        streamed(database(90)),
-        generation=generation,
-        cluster_id="other",
-        registry_id="r",
-        by="b",
-        etcd_version="3.6.14",
-        members=(),
-        progress=lambda _: None,
-    )
+    await of_another_generation(stage, 90, generation=generation)
 
     await stage.turn()
 
@@ -270,7 +261,7 @@ async def test_authentication_that_came_back_off_is_an_alarm_until_it_is_on(
     stage: Stage, earlier: tuple[bool, ...], *, is_told: bool
 ) -> None:
     for index, on in enumerate(earlier, 90):
-        await of_an_earlier_generation(stage, index, authentication=on)
+        await of_another_generation(stage, index, authentication=on)
 
     await stage.turn()
     assert ["serves everybody" in alarm for alarm in stage.backups.alarms()] == [True] * is_told
@@ -282,7 +273,7 @@ async def test_authentication_that_came_back_off_is_an_alarm_until_it_is_on(
 
 
 async def test_etcd_is_not_said_to_serve_everybody_while_it_does_not_and_snapshots_fail(stage: Stage) -> None:
-    await of_an_earlier_generation(stage, 90, authentication=True)
+    await of_another_generation(stage, 90, authentication=True)
     await stage.turn()
 
     stage.etcd.index, stage.etcd.authentication, stage.etcd.breaks = 50, True, Unavailable("it breaks off")
