@@ -42,9 +42,9 @@ def path(config: ConfigOption = DEFAULT) -> None:
 
     Exit code 1: there is none, and standard error says what to do about it.
     """
-    named = configuration(config).etcd.binary if exists(config) else None
+    etcd = configuration(config).etcd if exists(config) else None
     try:
-        binaries = find(named)
+        binaries = find(etcd.binary, etcd.env.items()) if etcd else find(None)
     except EcoError as fault:
         fail(str(fault))
     say(str(binaries.etcd))

@@ -186,3 +186,18 @@ async def test_every_command_has_help_that_fits_80_columns(eco: Eco, command: st
     assert result.exit_code == 0
     assert max(len(line) for line in result.stdout.splitlines()) <= 80
     assert result.stdout.splitlines()[3].strip()
+
+
+def test_the_path_of_an_etcd_that_needs_its_variables_is_told(tmp_path: Path) -> None:
+    picky = tmp_path / "etcd"
+    picky.write_text('#!/bin/sh\n[ "$ETCD_UNSUPPORTED_ARCH" = arm ] && echo etcd Version: 3.6.14\n')
+    picky.chmod(0o755)
+    (tmp_path / "eco.yaml").write_text(
+        f"eco:\n  etcd: {{binary: {picky}, env: {{ETCD_UNSUPPORTED_ARCH: arm}}}}\n"
+        "  asg: {provider: static, name: a, instances: [{name: a, address: 127.0.0.1}]}\n"
+        f"  snapshot: {{provider: file, dir: {tmp_path}}}\n"
+    )
+
+    ended = run("etcd", "path", "--config", str(tmp_path / "eco.yaml"))
+
+    assert (ended.returncode, ended.stdout.strip()) == (0, str(picky))
