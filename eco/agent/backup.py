@@ -467,7 +467,7 @@ class Backups:
             return ()
         mine = [snapshot for snapshot in self._listed.snapshots if snapshot.generation <= view.generation]
         reading = restored_from(view) | self._listed.reading
-        return expired(mine, self.retention, self._now(), reading)
+        return expired(mine, self.retention, self._now(), reading, view.registry.charters)
 
     # ------------------------------------------------------------ the last one
 

@@ -95,8 +95,8 @@ def obstacle_to_source(view: View, memory: Memory, policy: Policy) -> str:
         or _unread(view, memory)
         or _unread_asides(view, memory, policy)
         or _forced_beside(view)
-        or _served_beside(view)
         or _rolled_back(view)
+        or _served_beside(view)
         or _forgotten(view, memory)
         or _ownerless(view)
     )
@@ -306,7 +306,7 @@ def _served_beside(view: View) -> str:
         return ""
     why = "a drill was copied into the store, or disks that were given up are back"
     keep = f"to go on with that, move {other.in_the_way} out of the store"
-    return f"{described(source)} lacks {other.lacked} ({why}): {keep}; to give it up, eco recover --accept-data-loss"
+    return f"{described(source)} may lack {other.lacked} ({why}): {keep}; to give it up, eco recover --accept-data-loss"
 
 
 def _is_away(view: View, former: Voter, generation: int) -> bool:

@@ -1,7 +1,7 @@
 """Wall-clock text as seconds.
 
 Snapshots carry the time at which they were taken as text. The spacing of snapshots, their retention and
-the sentence on what a recovery may have lost read it; and one more reason to wait (decision 54), never one to go on.
+the sentence on what a recovery may have lost read it; and reasons to wait (decisions 54, 57), never one to go on.
 """
 
 from __future__ import annotations

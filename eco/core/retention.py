@@ -3,7 +3,8 @@
 A snapshot stays while any of these says so: it is one of the newest `keep`, whatever its age; it is
 younger than `ttl`, or was the newest that long ago, as a quiet cluster takes none; it stands for one of the last hours,
 days or weeks that are to be represented; it is of a lineage (a generation) that somebody restores from; nobody can tell
-when it was taken. The original operator's snapshots are not ours to delete.
+when it was taken; it is one of the last `keep` before a generation that began from other data, or from none: nothing
+later holds what they do. The original operator's snapshots are not ours to delete.
 
 Times are wall clock, of the machines that took the snapshots and of the one that decides, so a clock that
 is wrong can cost old snapshots before their time. It never costs the newest ones, and never more than `MOST`
@@ -17,11 +18,12 @@ from typing import TYPE_CHECKING
 from msgspec import Struct
 
 from eco.core.instants import instant
+from eco.core.model import Origin, Verdict
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Iterable, Sequence
 
-    from eco.core.model import Snapshot
+    from eco.core.model import Charter, Snapshot
 
 HOUR, DAY = 3600, 86400
 MONDAY = 3 * DAY
@@ -45,19 +47,24 @@ class Retention(Struct, frozen=True):
 
 
 def expired(
-    snapshots: Sequence[Snapshot], policy: Retention, now: float, reading: Collection[str] = ()
+    snapshots: Sequence[Snapshot],
+    policy: Retention,
+    now: float,
+    reading: Collection[str] = (),
+    charters: Iterable[Charter] = (),
 ) -> tuple[Snapshot, ...]:
     """The snapshots to delete, the worst first, `MOST` at most.
 
     `snapshots` are in the archive's order, the best last; `now` is seconds since the epoch; `reading` are the keys of
-    the snapshots that somebody restores from, or has founded the newest generation from.
+    the snapshots that somebody restores from, or has founded the newest generation from; `charters` tell where
+    each generation came from.
     """
     classed = bool(policy.hourly or policy.daily or policy.weekly)
     if not policy.ttl and not classed:
         return ()
     ours = [snapshot for snapshot in snapshots if not snapshot.original]
     kept = {snapshot.key for snapshot in ours[-max(policy.keep, 1) :]}
-    kept |= _of_lineages(ours, reading) | _representing(ours, policy)
+    kept |= _of_lineages(ours, reading) | _representing(ours, policy) | _without_heir(ours, policy.keep, charters)
     old = [snapshot for snapshot in ours if _old(snapshot, policy.ttl, now)]
     return tuple(snapshot for snapshot in old[:-1] if snapshot.key not in kept)[:MOST]
 
@@ -70,6 +77,13 @@ def _old(snapshot: Snapshot, ttl: float, now: float) -> bool:
 def _of_lineages(snapshots: Iterable[Snapshot], reading: Collection[str]) -> set[str]:
     generations = {s.generation for s in snapshots if s.key in reading}
     return {s.key for s in snapshots if s.generation in generations}
+
+
+def _without_heir(snapshots: Sequence[Snapshot], keep: int, charters: Iterable[Charter]) -> set[str]:
+    """An adoption, or an empty beginning, may have been a mistake that is noticed weeks later."""
+    anew = (c.number for c in charters if c.verdict is Verdict.FOUNDS and c.origin in {Origin.NOTHING, Origin.ADOPTED})
+    before = ([s.key for s in snapshots if s.generation < number] for number in anew)
+    return {key for keys in before for key in keys[-max(keep, 1) :]}
 
 
 def _representing(snapshots: Sequence[Snapshot], policy: Retention) -> set[str]:

@@ -252,7 +252,7 @@ def _traced(view: View) -> str:
     if told <= view.newest:
         return ""
     traces = f"the store holds traces of generation {told}, and my data is of generation {view.generation}"
-    goes_on = "eco recover --yes (twice, if need be) goes on from the best that is left, which may give my data up"
+    goes_on = "eco recover --yes (twice, if need be) goes on from what is left, and asks before it gives my data up"
     keeps = "to keep mine, move alive.json and all that is filed under that number out of the store, and restart eco"
     return f"{traces}: awaiting its charter, or a member of it; if none is left, {goes_on}; {keeps}"
 

@@ -13,6 +13,7 @@ from msgspec import Struct
 from msgspec.structs import replace
 
 from eco.core.apart import strays
+from eco.core.instants import instant
 from eco.core.model import MEMBER, ArchiveView, Data, DataSet, Holding, Loan, Medium, Presence, Snapshot, Verdict
 from eco.core.quorum import broken_by, majority
 from eco.core.seeding import excused, listed
@@ -401,7 +402,7 @@ def fork(view: View, source: DataSet | Snapshot | None) -> Fork | None:
     if not isinstance(source, Snapshot):
         return None
     number = source.generation
-    if earlier := _went_on(view, source):
+    if earlier := _went_on(view, source) or _unfollowed(view, source):
         return Fork(f"what generation {earlier} wrote beside generation {number}", f"snapshots/{number:08}/")
     if term := _committed_beside(view, source):
         lacked = f"what was committed in term {term} beside its own term {source.term}"
@@ -430,6 +431,18 @@ def _went_on(view: View, source: Snapshot) -> int:
         if beats or len(longer) >= majority(voters):
             return generation
     return 0
+
+
+def _unfollowed(view: View, source: Snapshot) -> int:
+    """The newest generation on record, where a snapshot is of a later one; 0 for none. Without a charter nothing tells
+    what that has begun from: so any log that is left may hold more, and so may who has given a sign of life since."""
+    if view.registry is None or source.generation <= view.newest:
+        return 0
+    beat = view.registry.alive
+    seen, taken = instant(beat.at), instant(source.taken_at)
+    since = beat.generation == view.newest and seen is not None and taken is not None and seen > taken
+    held = any((s.place, s.generation) == (MEMBER, view.newest) for s in data_sets(view))
+    return view.newest if since or held else 0
 
 
 def _committed_beside(view: View, source: Snapshot) -> int:

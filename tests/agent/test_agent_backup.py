@@ -988,6 +988,34 @@ async def test_what_the_newest_generation_was_restored_from_is_kept(site: Site) 
     assert source.key in {snapshot.key for snapshot in (await stage.archive.look()).snapshots}
 
 
+@pytest.mark.parametrize(("origin", "left"), [(m.Origin.ADOPTED, 1), (m.Origin.NOTHING, 1), (m.Origin.SURVIVOR, 0)])
+async def test_the_last_one_stays_of_a_cluster_that_mine_has_not_come_from(
+    site: Site, origin: m.Origin, left: int
+) -> None:
+    stage = Stage(site, keep=THE_NEWEST)
+    earlier = [
+        await stage.archive.save(
+            streamed(database(index)),
+            generation=1,
+            cluster_id="c1",
+            registry_id="r",
+            by="c",
+            etcd_version="",
+            members=("c",),
+            progress=lambda _: None,
+        )
+        for index in (900, 901)
+    ]
+    stage.registry = m.RegistryView(charters=(m.Charter(2, m.Verdict.FOUNDS, "n", "t", "c", (), origin, "a", "", ""),))
+
+    for _ in range(3):
+        stage.time.passed += 100 * HOUR
+        stage.etcd.index += 1
+        await stage.turn()
+
+    assert [s for s in (await stage.archive.look()).snapshots if s.generation == 1] == earlier[2 - left :]
+
+
 async def test_those_of_a_later_generation_neither_crowd_out_the_own_nor_are_deleted(site: Site) -> None:
     """They may be a drill's, or those of the cluster that has followed this one."""
     stage = Stage(site, keep=THE_NEWEST)

@@ -31,7 +31,7 @@ from tests.sim.stories import (
     wipe,
     wipe_all,
 )
-from tests.sim.test_copied_stores import take_out
+from tests.sim.test_copied_stores import burn, take_out
 from tests.sim.test_data_that_is_put_right import rescued
 from tests.sim.test_restored_stores import looked, recover
 from tests.sim.test_reverts_and_more import off, on
@@ -77,9 +77,10 @@ def rehearsed(story: Story, policy: Policy | None = None) -> Stage:
     return played(stage, all_of_it, loses=True)
 
 
-async def outage(stage: Stage, how: str) -> Cluster:
-    """The drill is copied back, and the real cluster, which is returned, loses its quorum."""
-    filed = await drill(stage)
+async def outage(stage: Stage, how: str, copied: tuple[str, ...] = ("/",)) -> Cluster:
+    """The drill's objects with one of these in their keys are `copied` back, and the real cluster, which is returned,
+    loses its quorum."""
+    filed = {key: data for key, data in (await drill(stage)).items() if any(part in key for part in copied)}
     real = serving(stage)
     if how == "off during the copy":  # the drill's sign of life stays in the place of its own
         off(stage)
@@ -183,6 +184,48 @@ def test_nor_over_a_generation_whose_number_it_has_burnt() -> None:
         await stage.until(healthy("abc"), WELL, "recovered")
 
         assert real.committed.writes() <= serving(stage).committed.writes()
+
+    rehearsed(story)
+
+
+@pytest.mark.parametrize(
+    ("how", "copied"),
+    [
+        ("off during the copy", ("/snapshots/", "/alive.json")),
+        ("two are destroyed", ("/snapshots/",)),
+        ("all are wiped", ("/snapshots/",)),
+    ],
+)
+def test_nor_by_a_plain_order_where_its_charter_was_not_copied(how: str, copied: tuple[str, ...]) -> None:
+    async def story(stage: Stage) -> None:
+        real = await outage(stage, how, copied)
+
+        await recover(stage, "a")
+        await stage.for_seconds(LONG)
+        assert generations(stage) == [1]
+        assert WAY_OUT in stage.scene()
+
+        take_out(stage, "/snapshots/00000002/")
+        await stage.until(founded(3), WELL, "recovered")
+
+        kept = stage.judge.stored[max(stage.snapshots)].log if how == "all are wiped" else real.committed
+        assert kept.writes() <= stage.clusters[stage.judge.charters[3].cluster_id].committed.writes()
+
+    rehearsed(story)
+
+
+def test_nor_unasked_where_the_real_cluster_has_burnt_its_number() -> None:
+    async def story(stage: Stage) -> None:
+        filed = await drill(stage)
+        await burn(stage, 2)
+        stage.store.objects |= {key: data for key, data in filed.items() if "/snapshots/" in key}
+        await stage.for_seconds(40)
+
+        await leave_only(stage, "a")
+        await stage.for_seconds(LONG)
+
+        assert generations(stage) == [1]
+        assert WAY_OUT in stage.scene()
 
     rehearsed(story)
 

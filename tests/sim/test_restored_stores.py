@@ -754,6 +754,8 @@ def test_an_old_majority_does_not_start_beside_the_traces_of_a_later_generation(
         assert "traces of generation 2" in because(b)
 
         await recover(stage, "b", third(stage))
+        await stage.until(lambda _: "--accept-data-loss" in because(b), 2 * LONG, "asked")
+        await recover(stage, "b", accept_data_loss=True)
         await stage.until(founded(3), 2 * LONG, "recovered")
         assert "snapshots/00000002/" in stage.judge.charters[3].source
 
