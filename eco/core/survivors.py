@@ -270,9 +270,9 @@ def lossless(view: View) -> bool:
 
 
 def vanished(view: View) -> int:
-    """The generation that gave the last sign of life, where nothing else is known of it; else 0."""
-    beaten = view.registry.alive.generation if view.registry is not None else 0
-    return beaten if beaten > view.newest else 0
+    """The newest generation that the store has traces of, where no charter and no disk tells of it; else 0."""
+    told = generation_told(view)
+    return told if told > view.newest else 0
 
 
 def complete(view: View, memory: Memory) -> bool:

@@ -13,6 +13,7 @@ from tests.e2e.harness import Node, environment
 from tests.e2e.patience import eventually, throughout
 from tests.e2e.recovery import QUICK, destroy, lead, manifests, power_off, revive, snapshots, unclaimed
 from tests.e2e.test_etcd_upgrades import NEW, OLD, binary
+from tests.e2e.test_operators_word import recover
 from tests.e2e.test_reverted_machines import BEGINS, WELL, revert, take
 
 if TYPE_CHECKING:
@@ -161,8 +162,9 @@ def test_an_etcd_that_is_too_old_to_join_is_told(new_fleet: Callable[..., Fleet]
 
 
 @pytest.mark.long
+@pytest.mark.parametrize("but", [(), ("charters",)], ids=["all of it", "without its charter"])
 def test_a_drill_that_is_copied_back_is_not_restored_over_the_real_logs(
-    new_fleet: Callable[..., Fleet], tmp_path: Path
+    new_fleet: Callable[..., Fleet], tmp_path: Path, but: tuple[str, ...]
 ) -> None:
     """The drill runs on the same machines, while the real disks and the real store are put away."""
     fleet = new_fleet(extra=QUICK)
@@ -183,12 +185,15 @@ def test_a_drill_that_is_copied_back_is_not_restored_over_the_real_logs(
     fleet.leader().ask("snapshot")
     power_off(everybody)
 
-    shutil.copytree(fleet.store, real, dirs_exist_ok=True)
+    shutil.copytree(fleet.store, real, ignore=shutil.ignore_patterns(*but), dirs_exist_ok=True)
     shutil.rmtree(fleet.store)
     real.rename(fleet.store)
     for node in everybody:
         revert(node)
     fleet.start()
+    if but:
+        fleet["a"].explains("traces of generation 2", WELL)
+        recover(fleet["a"], "--yes")
     fleet["a"].explains("move snapshots/00000002/ out of the store", WELL)
     unclaimed(fleet, 5)
     shutil.rmtree(snapshots(fleet)[-1].parent)

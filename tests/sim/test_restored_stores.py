@@ -762,6 +762,25 @@ def test_an_old_majority_does_not_start_beside_the_traces_of_a_later_generation(
     told("abc", story, loses=True)
 
 
+def test_a_later_generation_of_which_only_rosters_are_left_is_told_as_lost() -> None:
+    async def story(stage: Stage) -> None:
+        await old_disks_come_back(stage)
+        lost = "charters/00000002|snapshots/|alive.json"
+        restore(stage, {key: data for key, data in stage.store.objects.items() if not re.search(lost, key)})
+        destroy(stage, "c")
+        stage.machines["b"].power_on()
+
+        await stage.for_seconds(LONG)
+        await recover(stage, "b")
+
+        await stage.until(founded(3), 2 * LONG, "recovered")
+        loss = stage.judge.charters[3].loss
+        assert loss is not None
+        assert "all that generation 2 has written" in loss.says
+
+    told("abc", story, loses=True)
+
+
 def test_a_later_generation_of_which_only_a_sign_of_life_is_left_is_told_as_lost() -> None:
     async def story(stage: Stage) -> None:
         await old_disks_come_back(stage)
