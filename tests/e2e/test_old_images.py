@@ -193,7 +193,7 @@ def test_a_drill_that_is_copied_back_is_not_restored_over_the_real_logs(
     fleet.start()
     if but:
         fleet["a"].explains("traces of generation 2", WELL)
-        recover(fleet["a"], "--yes")
+        recover(fleet["a"], "--yes", "--no-follow").check_returncode()
     fleet["a"].explains("move snapshots/00000002/ out of the store", WELL)
     unclaimed(fleet, 5)
     shutil.rmtree(snapshots(fleet)[-1].parent)
