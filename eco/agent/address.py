@@ -20,6 +20,7 @@ from eco.core.sight import Sight, Unknown
 from eco.core.view import authority
 
 if TYPE_CHECKING:
+    from collections.abc import Collection
     from pathlib import Path
 
     from eco.core.model import Disk, Group, RegistryView
@@ -49,30 +50,32 @@ def places(instance: Instance) -> tuple[str, int, int, int]:
     return instance.address, instance.client_port, instance.peer_port, instance.status_port
 
 
-def struck_off(registry: Sight[RegistryView], group: Sight[Group]) -> tuple[Instance, ...]:
-    """Those who may still be voters, and whom a person took off the list. An etcd that answers there may serve on."""
+def struck_off(registry: Sight[RegistryView], group: Sight[Group], heard: Collection[str] = ()) -> tuple[Instance, ...]:
+    """Those who may still be voters, and whom a person took off the list. An etcd that answers there may serve on,
+    unless the instance that is listed there is among the `heard`: it may be that voter under a new name."""
     if isinstance(registry, Unknown) or isinstance(group, Unknown) or not group.value.operated:
         return ()
-    return _unlisted(registry.value, group.value)
+    return _unlisted(registry.value, group.value, heard)
 
 
-def omitted(registry: Sight[RegistryView], group: Sight[Group]) -> tuple[Instance, ...]:
+def omitted(registry: Sight[RegistryView], group: Sight[Group], heard: Collection[str] = ()) -> tuple[Instance, ...]:
     """Those who may still be voters, and whom a provider neither lists nor calls gone. Its list may be wrong, as may
     a person's, and an agent that answers there may hold what nobody else does."""
     if isinstance(registry, Unknown) or isinstance(group, Unknown):
         return ()
     gone = () if group.value.operated else group.value.gone
-    return tuple(home for home in _unlisted(registry.value, group.value) if home.name not in gone)
+    return tuple(home for home in _unlisted(registry.value, group.value, heard) if home.name not in gone)
 
 
-def _unlisted(registry: RegistryView, group: Group) -> tuple[Instance, ...]:
+def _unlisted(registry: RegistryView, group: Group, heard: Collection[str]) -> tuple[Instance, ...]:
     """Those who may still be voters and are not listed, at the addresses that the registry names; without those that
-    somebody else has now."""
+    another voter has now, or one of the `heard`."""
     founders = next((charter.founders for charter in reversed(registry.charters) if charter.founders), ())
     sets = [founders, *(roster.voters for roster in registry.rosters)]
     settled = max((at for at, roster in enumerate(registry.rosters, 1) if roster.confirmed), default=0)
     voters = [voter for voters in sets[settled:] for voter in voters]
-    listed, taken = {each.name for each in group.instances}, {authority(each) for each in group.instances}
+    listed, known = {each.name for each in group.instances}, {*heard, *(voter.name for voter in voters)}
+    taken = {authority(each) for each in group.instances if each.name in known}
     was = {
         voter.name: _home(voter.name, voter.peer_urls, group.instances[0])
         for voter in voters

@@ -149,11 +149,13 @@ class Looker:
         served = serves or isinstance(theirs, Known)
         if served:
             self.end()  # a cluster that serves takes snapshots, which no listing of before has
-        if not served and (unlisted := omitted(registry, group)):
+        heard = {self.world.me, *(name for name, sight in peers.items() if isinstance(sight, Known))}
+        if not served and (unlisted := omitted(registry, group, heard)):
             peers |= await answering(self.world.peers, unlisted, group, deadline)
             known += tuple(each for each in unlisted if each.name in peers)
+        struck = () if served else struck_off(registry, group, heard)
         probes, archive = await asyncio.gather(
-            _instead({}) if served else self._probes(disk, registry, group, known, deadline),
+            _instead({}) if served else self._probes(disk, registry, known + struck, deadline),
             _instead(NOT_ASKED) if served else self._snapshots(disk, registry, peers, deadline),
         )
         self.world.restoring.reconsider({name for name, r in peers.items() if isinstance(r, Known) and r.value.lends})
@@ -378,12 +380,7 @@ class Looker:
         return trouble
 
     async def _probes(
-        self,
-        disk: Sight[Disk],
-        registry: Sight[RegistryView],
-        group: Sight[Group],
-        known: tuple[Instance, ...],
-        deadline: float,
+        self, disk: Sight[Disk], registry: Sight[RegistryView], asked: tuple[Instance, ...], deadline: float
     ) -> dict[str, Sight[bool]]:
         """Whether anything answers on the etcd ports of the group, and where its voters were that a person took off the
         list; asked before a birth, and before a claim, to which a hasty look does not lead."""
@@ -393,7 +390,6 @@ class Looker:
         wanted = (empty and unlived) or (charters and deadline >= DEADLINE)
         if not wanted or isinstance(self.world.child.look(), Running):
             return {}
-        asked = (*known, *struck_off(registry, group))
         sights = await asyncio.gather(*(_sight(deadline, self.world.peers.occupied, i) for i in asked))
         return {i.name: sight for i, sight in zip(asked, sights, strict=True)}
 

@@ -174,7 +174,10 @@ class Agent:
         if told:
             self._told_to_stop()
         self._loop.looker.remembered(address.recall(self._group_file))
+        before = self._loop.looker.instance
         instance = self._loop.listed = await self._myself()
+        if before is not None and instance is not None and before.client_port != instance.client_port:
+            await self._world.child.stop(GRACE)  # one that ran on without me would be asked where it does not listen
         if instance is None or not await self._have_certificate(instance):
             await self._world.child.stop(GRACE)  # one that ran already: nobody would look after it
             return OK

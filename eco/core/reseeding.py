@@ -141,7 +141,7 @@ def freeze(view: View, because: str) -> Step | None:
         return Hold(f"{because}; the store has lost cluster.json, and nothing is frozen without it: {who}")
     lost = {v.member_id for voters in view.voter_sets for v in voters if view.evidence(v) in LOST}
     if not view.spoiled:  # set back, it is lost to the newest generation, and can still be started
-        lost -= {view.my_id}
+        lost -= {view.my_id, disk.stamp.member_id}
     return Freeze(number, tuple(sorted(lost)), f"{because}: freeze my data for number {number}")
 
 

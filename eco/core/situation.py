@@ -567,6 +567,7 @@ def _missed(view: View, memory: Memory, policy: Policy) -> str:
     if view.bare:
         whom = f"{whom}; {BARE}"
     if view.guest:
+        whom = f"{whom}; if this node was renamed, call it {view.guest} again"
         whom = f"{whom}; put my own disk back where two were mixed up; if mine is a copy, {BEGIN_ANEW}"
     if way_out := astray(view):
         whom = f"{whom}; {way_out}"

@@ -205,16 +205,21 @@ def misplaced(directory: Path) -> str:
     """Where a log lies one level off the `member/` of this data directory, in words; "" where none is seen. Debian's is
     in `default/member`, Bitnami's in `data/member`; or the directory is a `member/` itself.
 
-    What cannot be read is passed over: `lost+found` is root's.
+    What may not be read counts under such a name only: `lost+found` is root's, and so is a filer's `.snapshot`.
     """
     below: list[str] = []
     with suppress(OSError), os.scandir(directory) as entries:
         below = sorted(entry.name for entry in islice(entries, _NEIGHBOURS))
-    for place in (directory, *(directory / name / "member" for name in below)):
-        with suppress(OSError):
-            if wal.segments_if_any(place / "wal") and not _is_unused(place / DATABASE):
-                return os.fsencode(place).decode(errors="replace")
-    return ""
+    places = (directory, *(directory / name / "member" for name in below))
+    return next((os.fsencode(place).decode(errors="replace") for place in places if _holds_data(place)), "")
+
+
+def _holds_data(member: Path) -> bool:
+    try:
+        return bool(wal.segments_if_any(member / "wal")) and not _is_unused(member / DATABASE)
+    except OSError as fault:
+        usual = member.parent.name in {"default", "data"} or member.parent.suffix == ".etcd"
+        return isinstance(fault, PermissionError) and usual and member.name == "member"
 
 
 def _is_unused(database: Path) -> bool:

@@ -37,9 +37,10 @@ async def ask(  # noqa: PLR0913, PLR0917 -- each is asked
         sight(archive.look(), READING),
         asyncio.gather(*(sight(peers.ask(each, urgent=False), PEER_DEADLINE + 1) for each in listed)),
     )
-    unlisted = address.omitted(registered, group)
+    heard = {each.name for each, report in zip(listed, reports, strict=True) if isinstance(report, Known)}
+    unlisted = address.omitted(registered, group, heard)
     found = await answering(peers, unlisted, group, PEER_DEADLINE + 1)
-    probed = (*listed, *unlisted, *address.struck_off(registered, group))
+    probed = (*listed, *unlisted, *address.struck_off(registered, group, heard))
     probes = await asyncio.gather(*(sight(peers.occupied(each), PEER_DEADLINE + 1) for each in probed))
     mark = registered.value.registry_id if isinstance(registered, Known) else ""
     nothing = Disk(Stamp(NOBODY, NOBODY, NOBODY, cluster=cluster, registry_id=mark), Data.ABSENT)

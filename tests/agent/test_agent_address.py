@@ -130,7 +130,8 @@ def test_voters_taken_off_a_written_list_are_remembered_where_they_were() -> Non
     registry = Known(RegistryView("r", "k", "", (founding(founders=founders),)))
     group = Group((Instance("a", "10.0.0.1"), Instance("f", "10.0.0.9")), 2, operated=True)
 
-    (was,) = struck_off(registry, Known(group))
+    assert [each.name for each in struck_off(registry, Known(group))] == ["b", "d"], "f may be d, renamed"
+    (was,) = struck_off(registry, Known(group), heard={"f"})
     assert (was.name, was.address, was.peer_port) == ("b", "fd00::2", 2)
     assert struck_off(registry, Known(Group(group.instances, 2))) == ()
     assert struck_off(Unknown("away"), Known(group)) == struck_off(registry, Unknown("away")) == ()

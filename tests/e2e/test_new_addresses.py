@@ -5,9 +5,11 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 import pytest
+import yaml
 
 from tests.e2e.patience import CROWDED, eventually
 from tests.e2e.recovery import manifests, power_off, revive
+from tests.e2e.test_operators_word import recover
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -118,3 +120,43 @@ def test_the_last_to_stop_takes_the_final_snapshot_although_it_is_listed_elsewhe
     only.ended(60)
 
     assert max(each["revision"] for each in manifests(fleet).values()) == 2
+
+
+def relist(fleet: Fleet, readers: str, names: str = "abc", port: int = 2379) -> None:
+    """These nodes are told of the group under other names, or with another client port."""
+    entries = zip(names, fleet.group.entries.items(), strict=True)
+    rows = [{"name": new, "address": at, "volume": f"disk-{old}", "client-port": port} for new, (old, at) in entries]
+    for reader in readers:
+        fleet.group.write(reader, yaml.safe_dump({"instances": rows}).encode())
+
+
+def test_an_etcd_that_ran_on_without_its_agent_moves_to_the_client_port_that_is_listed(trio: Fleet) -> None:
+    nodes = trio.nodes.values()
+    for node in nodes:
+        node.kill_agent(stay_down=True)
+    relist(trio, "abc", port=3379)
+
+    trio.start()
+
+    eventually(lambda: all(node.situation == "SERVING" for node in nodes), 60, "all serve", explain=trio.picture)
+    relist(trio, "abc")
+    trio.healthy(90)
+    assert len(trio.charters()) == 1
+
+
+def test_no_order_founds_beside_voters_that_serve_and_are_listed_under_other_names(trio: Fleet) -> None:
+    a, b, c = trio.nodes.values()
+    a.stop()
+    b.serves(20)
+    b.kill_agent(stay_down=True)
+    c.kill_agent(stay_down=True)
+    relist(trio, "a", "xyz")
+    a.extra = {**a.extra, "asg": {"name": "x"}}
+    trio.configure(a)
+    a.revive()
+    a.explains("something answers on an etcd port of b", 60)
+
+    refused = recover(a, "--lost", "y", "--lost", "z", "--yes", "--no-follow")
+
+    assert "etcd answers on b and c" in " ".join(refused.stderr.split())
+    assert len(trio.charters()) == 1

@@ -5,6 +5,7 @@ import os
 import shutil
 import subprocess
 import sys
+import tempfile
 from contextlib import suppress
 from functools import partial
 from pathlib import Path
@@ -17,6 +18,7 @@ from eco.core.model import Data, Disk, Join, Pledge, Stamp
 from eco.errors import Corrupt, Unavailable
 from eco.etcd.client import EtcdClient
 from eco.etcd.datadir import EtcdDirectory
+from eco.etcd.holdings import misplaced
 from eco.etcd.volume import identity
 from tests.agent.log import write_log
 from tests.agent.world import write
@@ -84,6 +86,20 @@ def test_a_log_one_level_off_is_named_until_the_directory_has_a_role(data: EtcdD
     assert (disk.data, disk.misplaced) == (Data.ABSENT, str(data.path / place))
     data.stamp("test", MINE)
     assert data.look(running=False).misplaced == ""
+
+
+@needs_two_users
+@pytest.mark.parametrize(("name", "counts"), [("default", True), ("default.etcd", True), ("lost+found", False)])
+def test_what_may_not_be_entered_counts_under_the_names_that_packages_give(name: str, *, counts: bool) -> None:
+    with tempfile.TemporaryDirectory() as made:
+        directory = Path(made)
+        directory.chmod(0o755)
+        (directory / name).mkdir(mode=0o700)
+
+        with as_agent():
+            found = misplaced(directory)
+
+    assert found == (str(directory / name / "member") if counts else "")
 
 
 @pytest.mark.parametrize("place", ["member.bak", "eco/old/then/member", "eco/next/1/member"])

@@ -468,7 +468,7 @@ FOUND = (
     mutant(
         "found: a voter that the provider omits is not asked",
         "eco/agent/look.py",
-        "if not served and (unlisted := omitted(registry, group)):",
+        "if not served and (unlisted := omitted(registry, group, heard)):",
         "if unlisted := ():",
         f"{UNLISTED}a_voter_that_the_provider_omits_is_asked_where_the_records_say_it_is",
     ),
