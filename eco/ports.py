@@ -169,6 +169,14 @@ class Mounted(Protocol):
         """A sentence, "" when nothing speaks against it. Raises `Unavailable`, `Refused`."""
 
 
+@runtime_checkable
+class Versioned(Protocol):
+    """What a store may be able to do besides: give snapshots that somebody else has deleted or overwritten."""
+
+    def is_hidden(self, key: str) -> bool:
+        """Whether this object was one of those when it was last listed: a lifecycle rule may end it any day."""
+
+
 class Registry(Protocol):
     """Charters and rosters, over any store. Raises `Unavailable`, `Refused`, `Corrupt`."""
 

@@ -201,7 +201,9 @@ class S3Store:
         """A cluster's folder is listed at every look. Beside charters some of its snapshots tell enough."""
         at, there, lived, kept = self._at(folder), [], False, 0
         async with aclosing(self._listed(at)) as listed:
-            async for name, _ in listed:
+            async for name, size in listed:
+                if size == len(_FAREWELL) and name.startswith(f"{folder}{_SNAPSHOTS}"):
+                    continue
                 there.append(name)
                 lived |= name.startswith(f"{folder}{_CHARTERS}") and is_key(name)
                 kept += name.startswith(f"{folder}{_SNAPSHOTS}")
@@ -218,11 +220,15 @@ class S3Store:
         version that tells our markers from those of others. Where versioning is suspended the marker would take
         that one's place: so it is left on top, if there are older ones to hide."""
         at = self._at(named(key))
+        await self._ask("delete_object", Key=at)  # who may not delete must not get as far as that version
         if self._keeps_versions:
             farewell = await self._ask("put_object", Key=at, Body=_FAREWELL)
-            if farewell.get("VersionId", _UNVERSIONED) == _UNVERSIONED and await self._has_versions(at):
-                return
-        await self._ask("delete_object", Key=at)
+            if farewell.get("VersionId", _UNVERSIONED) != _UNVERSIONED or not await self._has_versions(at):
+                await self._ask("delete_object", Key=at)
+
+    def is_hidden(self, key: str) -> bool:
+        """As `eco.ports.Versioned.is_hidden`."""
+        return self._at(key) in self._first
 
     async def _has_versions(self, at: str) -> bool:
         answer = await self._ask("list_object_versions", *_UNTOLD, Prefix=at)
@@ -412,7 +418,8 @@ class S3Store:
             further = self._further(answer, "KeyMarker", "VersionIdMarker")
         ours = {key: found for key, found in versions.items() if found[0]["Size"] != len(_FAREWELL)}  # the newest first
         self._keeps_versions |= any(found[0]["VersionId"] != _UNVERSIONED for found in versions.values())
-        first = {key: found[-1] for key, found in ours.items() if not key.endswith(_POINTER)}
+        written = {key: [each for each in found if each["Size"] != len(_FAREWELL)] for key, found in ours.items()}
+        first = {key: found[-1] for key, found in written.items() if not key.endswith(_POINTER)}
         self._first = {key: version for key, version in self._first.items() if not key.startswith(prefix)}
         self._first |= {key: found["VersionId"] for key, found in first.items() if not found["IsLatest"]}
         return [key.removeprefix(self._bucket.prefix) for key in ours]

@@ -337,7 +337,7 @@ class Backups:
 
     async def _read_back(self, snapshot: Snapshot) -> None:
         """Learn whether the store gives it back as it was written, at the pace at which it has to take one."""
-        patience = self._patience(snapshot.stored_size)
+        patience = self.patience(snapshot.stored_size)
         try:
             async with asyncio.timeout(patience):
                 why = "" if await self.world.archive.holds(snapshot) else "it is not as it was written"
@@ -365,7 +365,7 @@ class Backups:
             raise Refused("etcd has raised the alarm CORRUPT: no snapshot is taken of data that may be wrong")
         if view.my_id in self._doubted:
             raise Refused("the data of this member differs from another's: no snapshot is taken of what may be wrong")
-        patience = self._patience(status.db_size)
+        patience = self.patience(status.db_size)
         log.info("Taking a snapshot: %s.", because, extra={"event": "snapshot.begins"})
         self._failed_saving = True
         async with self._under_way() as seconds:
@@ -525,7 +525,7 @@ class Backups:
         try:
             async with asyncio.timeout(GLANCE):
                 await self._list()
-        except TimeoutError:
+        except (TimeoutError, Refused):
             anyway = True
         newest, head = self._newest(view), left.head
         if not head.consistent_index:  # as one of a newer generation it would outrank all that there is
@@ -662,7 +662,8 @@ class Backups:
         last = since(newest, self._checked_at(newest), now) or begun
         return now - last if overdue(last, now, self._after) else 0.0
 
-    def _patience(self, size: int) -> float:
+    def patience(self, size: int) -> float:
+        """Seconds that a snapshot of so many bytes may take."""
         return max(self.least, size / PACE)
 
     def _owner(self, view: View) -> str:

@@ -97,6 +97,8 @@ class Looker:
     """The instances of the provider's last good answer."""
     started_on: str = ""
     """The incarnation of the data set that my etcd was last started on."""
+    reading: bool = False
+    """A thread reads my data directory. Another agent in my place would have to begin that again."""
     _held: object = field(default=None, repr=False)
     """What my disk held when it was last read with no work under way."""
     _outgrown: int = 0
@@ -125,9 +127,8 @@ class Looker:
     async def look(self, intent: Intent, deadline: float = DEADLINE, *, urgent: bool = True) -> Observation:
         """One look; an `urgent` one makes the peers look at once, too. Never raises."""
         running, busy = isinstance(self.world.child.look(), Running), self.world.restoring.work.busy
-        # A whole log may have to be read, which takes seconds; a start does not wait for a thread.
-        beside = not running and deadline > HASTE
-        disk = await asyncio.to_thread(self.look_at_disk) if beside else self.look_at_disk()
+        beside = not running and deadline > HASTE  # a start does not wait for a thread
+        disk = await self.read_disk() if beside else self.look_at_disk()
         if isinstance(disk, Known) and not running:
             await self._recognise(disk.value)
         loose = running and self.is_loose()
@@ -207,7 +208,7 @@ class Looker:
 
     async def without_etcd(self, last: Observation, intent: Intent) -> Observation:
         """The world of the last look, with how my etcd has ended since and what it has left on my disk."""
-        disk = await asyncio.to_thread(self.look_at_disk)
+        disk = await self.read_disk()
         now, process, upkeep = self.world.now(), self.world.child.look(), self.world.care.facts
         last = replace(last, now=now, disk=disk, process=process, mine=NOT_RUNNING, upkeep=upkeep)
         return self._with_settings(replace(last, work=self.world.restoring.work, intent=intent))
@@ -226,6 +227,14 @@ class Looker:
             return Known(self.world.setup(instance))
         except Unavailable as trouble:
             return Unknown(str(trouble))
+
+    async def read_disk(self) -> Sight[Disk]:
+        """As `look_at_disk`, in a thread: a whole log may have to be read, which takes up to minutes."""
+        self.reading = True
+        try:
+            return await asyncio.to_thread(self.look_at_disk)
+        finally:
+            self.reading = False
 
     def look_at_disk(self) -> Sight[Disk]:
         """The data directory now; cheap when nothing has changed."""

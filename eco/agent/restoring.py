@@ -450,7 +450,7 @@ class Restoring:
             return await self._fetched(snapshot, place)
         except (Corrupt, Unavailable, Refused) as fault:
             untried = f"its log needs another database, and {snapshot.key} was not tried: {fault}"
-            raise Unavailable(f"{untried}; if that one is lost for good, delete its manifest") from fault
+            raise Unavailable(f"{untried}; if it is lost for good, delete all versions of its manifest") from fault
 
     async def _sound(self, job: Job, member: Path, place: Path, spare: Path | None = None) -> extract.Extracted:
         """Extract, and look at every page: etcd would end over a lost one after the founding. A database that is taken

@@ -65,8 +65,8 @@ log = logging.getLogger(__name__)
 OK, TRY_AGAIN, WRONG_CONFIG = 0, 75, 78
 PARTING = 10.0
 """Seconds between two words to a provider that holds the end of this instance back."""
-UNHURRIED = 600.0
-"""Seconds that a final snapshot may take where only the provider waits."""
+OLD = "eco/old"
+"""Where data lies that was set aside."""
 AT_FIRST = 5.0
 """Seconds that the provider, or the store, may take to answer before the loop begins."""
 LOG = f"{MEMBER}/wal"
@@ -190,8 +190,8 @@ class Agent:
         )  # fmt: skip
         if self._world.binaries.version.warning:
             log.warning("%s", self._world.binaries.version.warning)
-        if lived:  # a damaged or frozen log is read whole, once: the watchdog would not leave the loop time for that
-            await asyncio.to_thread(self._loop.looker.look_at_disk)
+        if lived or os.path.exists(self._data.path / OLD):  # noqa: ASYNC240, PTH110
+            await self._loop.looker.read_disk()  # a log may be read whole, once: the watchdog leaves the loop no time
         await self._live()
         if self._loop.intent.dismissed:
             await self._part()
@@ -242,8 +242,11 @@ class Agent:
         await stored
 
     async def _stored(self) -> None:
-        """Take the final snapshot; again, until that succeeds or somebody wants this to end."""
-        while not await self._take_final(UNHURRIED) and not self._stop_asked.is_set():
+        """Take the final snapshot; again, until that succeeds or somebody wants this to end. Only the provider waits:
+        so it has as long as any other."""
+        disk = view_of(self._last[0]).disk if self._last is not None else None
+        patience = max(self._final_patience, self._backups.patience(disk.size if disk is not None else 0))
+        while not await self._take_final(patience) and not self._stop_asked.is_set():
             await self._rest(PARTING)
 
     async def _take_final(self, patience: float) -> bool:
@@ -317,12 +320,12 @@ class Agent:
     async def _tell_of_my_data(self) -> None:
         """The loop may never begin, and the store has to know of my data all the same (decision 56). A directory
         without any is not looked at: that would stamp it."""
-        world, looker, places = self._world, self._loop.looker, (MEMBER, "eco/old")
+        world, looker, places = self._world, self._loop.looker, (MEMBER, OLD)
         try:
             if not self._stop_asked.is_set() and any(exists(self._data.path / place) for place in places):
+                disk, process = await looker.read_disk(), world.child.look()
                 async with asyncio.timeout(AT_FIRST):
                     registry = Known(await world.registry.look())
-                    disk, process = looker.look_at_disk(), world.child.look()
                     o = Observation(world.now(), world.me, world.cluster, looker.group, disk, process, registry)
                     await self._loop.records.sight(o)
         except (Unavailable, Refused, Corrupt, OSError) as trouble:
@@ -359,6 +362,7 @@ class Agent:
             self._metrics.render,
             clock=self._world.now,
             on_peer=self._loop.peer_asked,
+            reading=lambda: self._loop.looker.reading,
         )
         host = self._listen or instance.address
         self._server = await serve(host, instance.status_port, api, ssl=mine.server if mine is not None else None)

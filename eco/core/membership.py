@@ -17,6 +17,7 @@ from eco.core.agreement import doubted, odd_one
 from eco.core.model import (
     Data,
     Disk,
+    Holding,
     Instance,
     Join,
     Member,
@@ -51,6 +52,9 @@ if TYPE_CHECKING:
 
 REJOIN = 5.0
 """Seconds between two joins of one node. The leader's agent may know before it that it is to leave."""
+
+SLOWEST = 10 << 20
+"""Bytes a second that a learner's disk is taken to write at the least."""
 
 
 class Change(Struct, frozen=True):
@@ -215,11 +219,19 @@ def _useless_learner(view: View, memory: Memory, policy: Policy) -> RemoveMember
 
 def _in_vain(view: View, memory: Memory, policy: Policy, learner: Member) -> str:
     _, since = memory.learners.get(learner.id, (0, view.o.now))
-    if view.o.now - since >= policy.learner_patience:
+    if view.o.now - since >= policy.learner_patience + _flushing(view, learner):
         return f"it has made no progress for {view.o.now - since:.0f} s"
     if view.waiting and memory.silence(learner.id, view.o.now) >= policy.unhealthy_member_ttl:
         return f"its agent is silent, and {listed(view.waiting)} waits to join"
     return ""
+
+
+def _flushing(view: View, learner: Member) -> float:
+    """Seconds for which its etcd may show no progress while it writes the database that it was sent through to its
+    disk, with one fsync (etcd, api/snap/db.go)."""
+    report = view.reports.get(view.name_of(learner))
+    runs = report is not None and report.member_id == learner.id and report.holding is Holding.RUNNING
+    return view.mine.mine.db_size / SLOWEST if runs and view.mine is not None else 0.0
 
 
 def alarms(view: View, memory: Memory, policy: Policy) -> list[str]:

@@ -45,7 +45,7 @@ def remember(view: View, memory: Memory, policy: Policy) -> Memory:
     return replace(
         memory,
         looked=view.o.now,
-        silent=_silent(view, memory),
+        silent=_silent(view, memory, policy),
         learners=_learners(view, memory, policy),
         # What is sent much, or catches up, takes part as soon as it can: stopped, it would begin again.
         idle_since=view.o.now if idle and view.progress > memory.reached else idle_since,
@@ -146,12 +146,15 @@ def _joined(view: View, memory: Memory) -> tuple[Id, float] | None:
     return join.member_id, view.o.now
 
 
-def _silent(view: View, memory: Memory) -> dict[Id, float]:
+def _silent(view: View, memory: Memory, policy: Policy) -> dict[Id, float]:
+    """A silence that its agent accounts for does not grow long: etcd needs time to start after it."""
     if not view.serving:
         return {}
     silent = [m.id for m in view.voters if m.id not in view.healthy]
     silent += [m.id for m in view.learners if view.name_of(m) not in {view.o.me, *view.reports}]
-    return {member: memory.silent.get(member, view.o.now) for member in silent}
+    since = {member: memory.silent.get(member, view.o.now) for member in silent}
+    excused = {r.member_id for r in view.reports.values() if r.paused or r.rewriting} & since.keys()
+    return since | {member: max(since[member], view.o.now - 2 * policy.leaderless) for member in excused}
 
 
 def _unwatched(view: View, memory: Memory) -> float:

@@ -306,8 +306,8 @@ def _turn(view: View, source: DataSet | Snapshot) -> str:
 
 def _is_free(view: View, report: Report) -> bool:
     """Whether a node can make a snapshot ready: data that it has is frozen. What is not of this cluster never is, and
-    who awaits the birth of a cluster that has a charter looks at another store."""
-    if report.situation == "ALIEN" or (report.situation == "NEWBORN" and view.charter is not None):
+    who awaits the birth of a cluster that has a charter, or sees no snapshot, is shown another store."""
+    if report.situation in {"ALIEN", "BEREFT"} or (report.situation == "NEWBORN" and view.charter is not None):
         return False
     return report.holding not in {Holding.HOLDING, Holding.RUNNING} or view.binds(report.frozen, report.generation)
 
@@ -322,7 +322,8 @@ def make_ready(view: View, source: DataSet | Snapshot, why: str, *, bump: bool) 
         return Hold(f"making generation {number} ready from {described(source)}: {work.stage} {work.fraction:.0%}")
     if work.failed and work.number == number and work.not_before > view.o.now:
         left = work.not_before - view.o.now
-        return Hold(f"{described(source)} could not be restored: {work.failed}; next try in {left:.0f} s")
+        tried = described(source) if work.source == reference(source) else work.source
+        return Hold(f"{tried} could not be restored: {work.failed}; next try in {left:.0f} s")
     return Restore(
         number,
         source,

@@ -14,7 +14,19 @@ from msgspec.structs import replace
 
 from eco.core.apart import strays
 from eco.core.instants import instant
-from eco.core.model import MEMBER, ArchiveView, Data, DataSet, Holding, Loan, Medium, Presence, Snapshot, Verdict
+from eco.core.model import (
+    MEMBER,
+    NOT_ASKED,
+    ArchiveView,
+    Data,
+    DataSet,
+    Holding,
+    Loan,
+    Medium,
+    Presence,
+    Snapshot,
+    Verdict,
+)
 from eco.core.quorum import broken_by, majority
 from eco.core.seeding import excused, listed
 from eco.core.sight import Known
@@ -232,7 +244,10 @@ def nothing_left(view: View) -> bool:
     if view.disk is None or view.disk.data is not Data.ABSENT:
         return False
     archive = archive_of(view)
-    return not archive.snapshots if archive is not None else view.registry is not None and not view.registry.snapshots
+    if archive is not None:
+        return not archive.snapshots
+    # The records come with a glance at the snapshots, which passes over those that a bucket has only versions of.
+    return view.o.archive == NOT_ASKED and view.registry is not None and not view.registry.snapshots
 
 
 def is_last_word(view: View, snapshot: Snapshot) -> bool:

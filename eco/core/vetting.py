@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, assert_never
 
 from eco.core import apart, proof, setback
 from eco.core.agreement import odd_one, stays_doubted
-from eco.core.model import Data, Intent, Origin, Presence, Running, Stopped
+from eco.core.model import NOT_ASKED, Data, Intent, Origin, Presence, Running, Stopped
 from eco.core.quorum import has_quorum, majority
 from eco.core.setups import objection, rest
 from eco.core.sight import Unknown
@@ -114,6 +114,8 @@ def _found(step: Found, view: View, policy: Policy) -> str:
     accepted = view.may_begin_empty
     if registry.snapshots and not accepted:
         return "I1: the store holds snapshots"
+    if view.charter is not None and isinstance(view.o.archive, Unknown) and view.o.archive != NOT_ASKED:
+        return "I1: the snapshots in the store are not known"
     if not (policy.born_unasked or accepted):
         return "I4: nobody has asked for an empty cluster"
     lived = registry.has_served or (

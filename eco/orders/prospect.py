@@ -124,7 +124,7 @@ def _adopted(view: View) -> str:
 
 def _obstacle(view: View, source: DataSet | Snapshot | None, policy: Policy) -> str:
     """What keeps the next generation from being founded: from what is left; or born, where nothing ever was, or is."""
-    if view.charter is None or (source is None and view.may_begin_empty and not survivors.ruins(view)):
+    if view.charter is None or (_begins_empty(view, source) and not survivors.ruins(view)):
         return survivors.unusable(view, survivors.ordered(view)) or claims.obstacle_to_revival(view, PATIENT, policy)
     obstacle = claims.obstacle_to_claim(view, _remembered(view), policy)
     if obstacle or source is None:
@@ -136,6 +136,11 @@ def _obstacle(view: View, source: DataSet | Snapshot | None, policy: Policy) -> 
         return f"every node has trouble; {troubles[0]}"
     holder = view.reports.get(source.holder) if isinstance(source, DataSet) else None
     return f"{holder.name} holds the best data, and has trouble: {holder.unable}" if holder and holder.unable else ""
+
+
+def _begins_empty(view: View, source: DataSet | Snapshot | None) -> bool:
+    """Whether that is allowed, and nothing else is known to be left."""
+    return source is None and view.may_begin_empty and (view.charter is None or isinstance(view.o.archive, Known))
 
 
 def _remembered(view: View) -> Memory:
@@ -318,7 +323,7 @@ def _loss(view: View, source: DataSet | Snapshot | None) -> str:
         more = (f", and {other.lacked}" if other else _known_end(view, source)) + _opened(view, source)
         return f"every write after its revision {source.revision} would be lost{more}"
     lived = view.charter is not None or view.asides or (view.registry is not None and view.registry.sighted)
-    if source is None and lived and view.may_begin_empty:
+    if lived and _begins_empty(view, source):
         return "everything that the cluster held would be lost: it would begin empty"
     if source is None or view.charter is None:
         return ""

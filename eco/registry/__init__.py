@@ -593,7 +593,10 @@ class Registry:
 
     async def _read(self, kind: type[R], where: str) -> R | None:
         async with self._readers:
-            raw = await self._ask(self._store.read(self._at(where)))
+            try:
+                raw = await self._ask(self._store.read(self._at(where)))
+            except Refused as refusal:
+                raise Refused(f"{refusal} (reading {where})") from refusal
         if raw is None:
             return None
         record = parse(kind, raw, f"the registry's {where}")

@@ -29,7 +29,7 @@ from msgspec.structs import replace
 from eco.core.model import ArchiveView, Seal, Snapshot
 from eco.errors import Bug, Corrupt, Refused, Unavailable
 from eco.formats import Newer, dump, parse
-from eco.ports import ORIGINAL
+from eco.ports import ORIGINAL, Versioned
 from eco.registry import BACKUP, NO_FOLDER
 from eco.snapshots import naming, reading, sealing
 from eco.snapshots.keys import KeyFiles
@@ -246,6 +246,8 @@ class Archive:
         if snapshot.seal and self._keys.encrypts:  # else the data would lie open in the one that takes its place
             await self._opening(snapshot, snapshot.seal)
         key = naming.manifest_key(snapshot.key)
+        if isinstance(self._store, Versioned) and any(self._store.is_hidden(self._at(k)) for k in (key, snapshot.key)):
+            raise Refused("somebody has deleted or overwritten it, and only an old version is left")
         raw = await self._store.read(self._at(key))
         is_described = raw is not None and naming.described(raw, key, self._cluster) == snapshot
         return is_described and await self._has_data(snapshot)

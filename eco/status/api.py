@@ -82,6 +82,7 @@ class StatusApi:
     (`leave` for `POST /leave`), each returning the sentence that says what will happen, or the outcome
     that goes with its kind of request, and raising `Refused` or `Unavailable`. `callers` says who may do what.
     `clock` is the one of `Page.looked_at`. `on_peer` hears the name of an agent that asks for the status.
+    While the agent is `reading` a log it is alive, however long that keeps its loop.
     """
 
     def __init__(  # noqa: PLR0913 -- each is one thing the port shows or does
@@ -94,6 +95,7 @@ class StatusApi:
         clock: Callable[[], float],
         stuck_after: float = STUCK_AFTER,
         on_peer: Callable[[str], None] | None = None,
+        reading: Callable[[], bool] = bool,
     ) -> None:
         self._page = page
         self._actions = actions
@@ -103,6 +105,7 @@ class StatusApi:
         self._clock = clock
         self._stuck_after = stuck_after
         self._on_peer = on_peer
+        self._reading = reading
         self._since = clock()
         self._holding = asyncio.Semaphore(MOST_HELD)
         self._rendered: tuple[Page | None, bytes] = (None, b"")
@@ -209,7 +212,7 @@ class StatusApi:
 
     def _livez(self, _: Request) -> Response:
         stuck = self._stuck(self._page())
-        return text(503, stuck) if stuck else text(200, "ok")
+        return text(503, stuck) if stuck and not self._reading() else text(200, "ok")
 
     def _startupz(self, _: Request) -> Response:
         return text(503, NOT_YET) if self._page() is None else text(200, "ok")

@@ -1254,6 +1254,21 @@ async def test_a_final_one_does_not_wait_for_a_list_that_has_no_end(
     assert (await stage.taken())[:2] == [41, 77]
 
 
+async def test_a_final_one_needs_no_list_of_the_originals_backups(
+    stage: Stage, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    async def denied() -> None:
+        raise Refused("s3:ListBucket is denied")
+
+    await stage.turn()
+
+    with monkeypatch.context() as policy:
+        policy.setattr(stage.store, "originals", denied)
+        await stage.backups.final(stage.look(), left(stage, 77, 77))
+
+    assert (await stage.taken())[:2] == [41, 77]
+
+
 async def test_a_final_one_is_not_left_out_for_one_that_is_rotten(stage: Stage) -> None:
     await stage.turn()
     await rot(stage)

@@ -508,6 +508,20 @@ def test_two_wiped_voters_and_a_late_one_are_not_restored_from_a_snapshot() -> N
     assert (lived.situation, type(lived.step)) == (Situation.BEREFT, Hold)
 
 
+def test_snapshots_that_are_not_known_are_not_none_although_the_records_came_without_any() -> None:
+    """A bucket lists what others have deleted apart, and slowly."""
+    o = scene(bare(), {"b": nothing("b"), "c": nothing("c")}, archive=Unknown("s3:GetObjectVersion is denied"))
+
+    holds_for(o, "the snapshots in the store are not known", "s3:GetObjectVersion")
+
+
+def test_who_sees_no_snapshot_has_no_turn_to_restore_one() -> None:
+    """Its name comes before mine."""
+    peers = {"A": replace(nothing("A"), situation="BEREFT"), "b": nothing("b"), "c": nothing("c")}
+
+    restores(scene(bare(), peers, snapshots=(SNAPSHOT,)))
+
+
 def test_who_is_bereft_names_a_backup_that_was_brought_under_a_wrong_name() -> None:
     archive = Known(ArchiveView(misnamed="a_etcd.backup.gz"))
 

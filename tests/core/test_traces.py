@@ -459,6 +459,20 @@ def test_a_learner_that_has_caught_up_is_not_removed_for_one_unanswered_look() -
     assert isinstance(tick(memory, missed, POLICY).step, Hold)
 
 
+@pytest.mark.parametrize(("size", "stays"), [(1 << 20, False), (1 << 30, True)])
+def test_a_learner_is_given_the_time_to_flush_the_database_that_it_was_sent(size: int, *, stays: bool) -> None:
+    o = observation(leading((Says.VOTER, Seat.VOTER), (Says.STRANGER, Seat.LEARNER), book=Book.UNKNOWN))
+    assert isinstance(o.mine, Known)
+    seen = o.mine.value
+    statuses = {**seen.statuses, "lc": Unknown("no answer in time")}
+    o = replace(o, mine=Known(replace(seen, mine=replace(seen.mine, db_size=size), statuses=statuses)))
+    o = saying(o, "c", replace(report_of(o, "c"), member_id="lc", holding=Holding.RUNNING))
+
+    first = tick(Memory(), replace(o, now=NOW - 2 * POLICY.learner_patience), POLICY)
+
+    assert isinstance(tick(first.memory, o, POLICY).step, Hold if stays else RemoveMember)
+
+
 def test_a_learner_whose_agent_is_silent_is_told_and_makes_room_for_who_waits() -> None:
     """Nobody vouches for its data, so it is not promoted; and etcd takes one learner at a time."""
     waiting = on_record(

@@ -78,7 +78,8 @@ def test_an_agent_that_hangs_is_killed_by_its_watchdog_and_its_etcd_goes_on_row5
     assert trio.ledger.failures(since) == []
 
 
-def test_an_agent_tells_its_watchdog_that_it_lives_while_it_reads_a_long_damaged_log(trio: Fleet) -> None:
+@pytest.mark.parametrize("place", ["member", "eco/old/then/member"])
+def test_an_agent_tells_its_watchdog_that_it_lives_while_it_reads_a_long_damaged_log(trio: Fleet, place: str) -> None:
     """That is most of its start. Were it killed for it, the next one would read the log again."""
     node, name = trio["c"], f"eco-reading-{os.getpid()}"
     power_off([node])
@@ -91,6 +92,9 @@ def test_an_agent_tells_its_watchdog_that_it_lives_while_it_reads_a_long_damaged
             entry = tail.fields(0, log.last_term, index)
             file.write(tail.framed(wal.ENTRY, crc := extend(crc, entry), entry))
         file.write(tail.framed(wal.ENTRY, crc ^ 1, entry) * 2)
+    (node.data / place).parent.mkdir(parents=True, exist_ok=True)
+    (node.data / "member").rename(node.data / place)
+    is_read = "eco/old/*" if place == "member" else "eco/old/then/reach.json"
     node.env = {**node.env, "NOTIFY_SOCKET": f"@{name}", "WATCHDOG_USEC": "150000"}
 
     beats: list[float] = []
@@ -98,11 +102,12 @@ def test_an_agent_tells_its_watchdog_that_it_lives_while_it_reads_a_long_damaged
         heard.bind(f"\0{name}")
         heard.settimeout(60)
         node.revive()
-        while not any(node.data.glob("eco/old/*")):
+        while not any(node.data.glob(is_read)):
             heard.recv(100)
             beats.append(time.monotonic())
 
     assert max(later - earlier for earlier, later in pairwise(beats)) < (beats[-1] - beats[0]) / 2
+    trio.healthy(within=60)
 
 
 def starve(node: Node) -> None:

@@ -35,6 +35,25 @@ def test_a_database_that_runs_full_again_and_again_gets_room_each_time(names: st
     told(names, story)
 
 
+def test_a_member_is_not_replaced_the_moment_that_its_long_rewrite_ends(monkeypatch: pytest.MonkeyPatch) -> None:
+    async def story(stage: Stage) -> None:
+        await stage.for_seconds(30)
+        one, voters = followers(stage)[0], set(serving(stage).voters())
+        stage.add("d").start_agent()
+        stage.provider.desired = 3
+        await stage.for_seconds(30)
+        monkeypatch.setattr("eco.sim.agent.REWRITING", (300, 300))
+        monkeypatch.setattr("eco.sim.stage.BOOT", (5, 5))
+
+        one.defragment()
+        await stage.until(lambda _: one.process is None, WELL, "it is rewritten")
+        await stage.for_seconds(360)
+
+        assert set(serving(stage).voters()) == voters
+
+    told("abc", story)
+
+
 def test_who_is_to_leave_while_its_database_is_rewritten_starts_no_etcd_on_that() -> None:
     async def story(stage: Stage) -> None:
         await stage.for_seconds(30)

@@ -362,6 +362,31 @@ class S3UnderFaults:
         assert since not in (await whole_bucket(versions, server))[0], "nothing stays where there is nothing to hide"
         assert await store.read(before) is None, "else its data, left by a crash, would never be swept"
 
+    @pytest.mark.usefixtures("versions")
+    async def test_who_may_not_delete_hides_nothing(self, store: Store, proxy: Proxy) -> None:
+        assert await store.create("k/snapshots/1", b"ours")
+        await store.list("k/snapshots/")
+        proxy.faults.append(Fault("DELETE", 403, "AccessDenied"))
+
+        with pytest.raises(Refused, match="s3:DeleteObject"):
+            await store.delete("k/snapshots/1")
+
+        assert await store.list("k/snapshots/") == ("k/snapshots/1",)
+
+    async def test_what_we_have_deleted_is_gone_without_its_marker_and_may_be_put_back(
+        self, versions: Place, store: Store, server: Server
+    ) -> None:
+        """As in a replica, which has neither markers nor old versions."""
+        key, bucket = "k/snapshots/1", versions.settings["bucket"]
+        assert await store.create("k/charters/1", b"")
+        await server.ask("put_object", Bucket=bucket, Key=key, Body=b"eco has deleted this")
+        assert await store.list("k/") == ("k/charters/1",)
+
+        await server.ask("put_object", Bucket=bucket, Key=key, Body=b"ours")
+
+        assert await store.list("k/snapshots/") == (key,)
+        assert await store.read(key) == b"ours"
+
     async def test_it_is_deleted_also_for_who_may_not_list_versions(
         self, versions: Place, store: Store, server: Server, proxy: Proxy
     ) -> None:

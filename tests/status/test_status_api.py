@@ -53,6 +53,7 @@ class Agent:
         self.asked: list[str] = []
         self.peers: list[str] = []
         self.measured = 0
+        self.reading = False
         self.api = StatusApi(
             lambda: self.page,
             {
@@ -66,6 +67,7 @@ class Agent:
             clock=lambda: self.now,
             stuck_after=30.0,
             on_peer=self.peers.append,
+            reading=lambda: self.reading,
         )
 
     async def leave(self) -> str:
@@ -184,6 +186,14 @@ async def test_an_agent_whose_loop_is_stuck_is_not_alive(page: Page | None) -> N
         assert response.status == 503
         assert b"loop has not turned for 31 s" in response.body
         assert (await ask("GET /readyz")).status == 503
+
+
+async def test_one_that_reads_a_long_log_is_alive_and_not_ready() -> None:
+    agent = Agent(page_of())
+    agent.now, agent.reading = NOW + 3600, True
+
+    async with calling(agent) as ask:
+        assert [(await ask(f"GET /{probe}")).status for probe in ("livez", "readyz")] == [200, 503]
 
 
 # ---------------------------------------------------------------- reading
