@@ -160,7 +160,7 @@ def test_a_snapshot_that_is_never_to_be_had_is_named_with_a_way_out() -> None:
         await stage.for_seconds(LONG)
         await stage.until(lambda _: "next try" in said(longest), WELL, "it has failed")
         assert key in said(longest)
-        assert "delete its manifest" in said(longest)
+        assert "delete all versions of its manifest" in said(longest)
         (manifest,) = (k for k in stage.store.objects if key.split(".")[0] in k and k.endswith(".json"))
         del stage.store.objects[manifest]
 
