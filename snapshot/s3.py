@@ -28,6 +28,7 @@ from dataclasses import dataclass, field
 from datetime import timedelta
 from email.utils import parsedate_to_datetime
 from functools import partial
+from itertools import takewhile
 from types import MappingProxyType
 from typing import TYPE_CHECKING, Any, ClassVar, TypeVar
 
@@ -418,8 +419,7 @@ class S3Store:
             further = self._further(answer, "KeyMarker", "VersionIdMarker")
         ours = {key: found for key, found in versions.items() if found[0]["Size"] != len(_FAREWELL)}  # the newest first
         self._keeps_versions |= any(found[0]["VersionId"] != _UNVERSIONED for found in versions.values())
-        written = {key: [each for each in found if each["Size"] != len(_FAREWELL)] for key, found in ours.items()}
-        first = {key: found[-1] for key, found in written.items() if not key.endswith(_POINTER)}
+        first = {key: _first_since_deletion(found) for key, found in ours.items() if not key.endswith(_POINTER)}
         self._first = {key: version for key, version in self._first.items() if not key.startswith(prefix)}
         self._first |= {key: found["VersionId"] for key, found in first.items() if not found["IsLatest"]}
         return [key.removeprefix(self._bucket.prefix) for key in ours]
@@ -455,6 +455,11 @@ class S3Store:
         if unmarked or answer.get("ContentType", "").startswith("text/html"):
             raise Unavailable(f"what answers {operation} for {self._bucket.where} is not S3: is a proxy in between?")
         return answer
+
+
+def _first_since_deletion(versions: Iterable[dict[str, Any]]) -> dict[str, Any]:
+    """Of an object's versions, the newest first: what we have deleted may have been copied back."""
+    return [*takewhile(lambda version: version["Size"] != len(_FAREWELL), versions)][-1]
 
 
 def _code(answer: Mapping[str, Any]) -> str:

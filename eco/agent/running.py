@@ -37,7 +37,7 @@ from eco.config.loading import access
 from eco.core.decision import Situation
 from eco.core.instants import instant
 from eco.core.membership import successor
-from eco.core.model import MEMBER, Data, Intent, News, Observation, Standing
+from eco.core.model import DATABASE, MEMBER, Data, Intent, News, Observation, Standing
 from eco.core.sight import Known
 from eco.core.steps import MoveLeader, Stop
 from eco.core.view import View, view_of
@@ -244,9 +244,10 @@ class Agent:
     async def _stored(self) -> None:
         """Take the final snapshot; again, until that succeeds or somebody wants this to end. Only the provider waits:
         so it has as long as any other."""
-        disk = view_of(self._last[0]).disk if self._last is not None else None
-        patience = max(self._final_patience, self._backups.patience(disk.size if disk is not None else 0))
-        while not await self._take_final(patience) and not self._stop_asked.is_set():
+        patience = self._backups.patience(0)
+        with contextlib.suppress(OSError):
+            patience = self._backups.patience((self._data.path / MEMBER / DATABASE).stat().st_size)
+        while not await self._take_final(max(patience, self._final_patience)) and not self._stop_asked.is_set():
             await self._rest(PARTING)
 
     async def _take_final(self, patience: float) -> bool:

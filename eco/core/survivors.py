@@ -285,9 +285,10 @@ def lossless(view: View) -> bool:
 
 
 def vanished(view: View) -> int:
-    """The newest generation that the store has traces of, where no charter and no disk tells of it; else 0."""
-    told = generation_told(view)
-    return told if told > view.newest else 0
+    """The newest generation that the store has traces of, where no charter and no disk tells of it; else 0. Beside
+    the sign of life of the one before, they are a drill's."""
+    told, beaten = generation_told(view), view.registry.alive.generation if view.registry is not None else 0
+    return told if told > view.newest != beaten else 0
 
 
 def complete(view: View, memory: Memory) -> bool:

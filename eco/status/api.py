@@ -48,6 +48,8 @@ class Asked(Struct, Generic[Q], frozen=True):
 
 Action: TypeAlias = "Callable[[], Awaitable[str]] | Asked[Any]"
 
+LONGEST_READ = 3600.0
+"""Seconds that a log may take to be read: after that the disk hangs."""
 STUCK_AFTER = 60.0
 """Seconds after which a page is too old: longer than any step may take to act."""
 
@@ -82,7 +84,7 @@ class StatusApi:
     (`leave` for `POST /leave`), each returning the sentence that says what will happen, or the outcome
     that goes with its kind of request, and raising `Refused` or `Unavailable`. `callers` says who may do what.
     `clock` is the one of `Page.looked_at`. `on_peer` hears the name of an agent that asks for the status.
-    While the agent is `reading` a log it is alive, however long that keeps its loop.
+    While the agent is `reading` a log it is alive for longer.
     """
 
     def __init__(  # noqa: PLR0913 -- each is one thing the port shows or does
@@ -211,8 +213,8 @@ class StatusApi:
         return Response(303, b"", (("Location", "/"),))
 
     def _livez(self, _: Request) -> Response:
-        stuck = self._stuck(self._page())
-        return text(503, stuck) if stuck and not self._reading() else text(200, "ok")
+        stuck = self._stuck(self._page(), LONGEST_READ if self._reading() else 0.0)
+        return text(503, stuck) if stuck else text(200, "ok")
 
     def _startupz(self, _: Request) -> Response:
         return text(503, NOT_YET) if self._page() is None else text(200, "ok")
@@ -240,10 +242,10 @@ class StatusApi:
                 while self._unready():  # noqa: ASYNC110 - a page is a value, and tells nobody
                     await asyncio.sleep(GLANCE)
 
-    def _stuck(self, page: Page | None) -> str:
+    def _stuck(self, page: Page | None, more: float = 0.0) -> str:
         """For how long the agent's loop has not turned, as a sentence; "" when it turns."""
         age = self._clock() - (page.looked_at if page is not None else self._since)
-        return f"the agent's loop has not turned for {age:.0f} s" if age > self._stuck_after else ""
+        return f"the agent's loop has not turned for {age:.0f} s" if age > self._stuck_after + more else ""
 
     def _expose(self, _: Request) -> Response:
         now = self._clock()

@@ -11,6 +11,7 @@ import pytest
 
 from eco.orders.prospect import prospect
 from eco.sim import etcd
+from eco.sim.agent import CLUSTER
 from eco.sim.stage import Provider, Stage, healthy
 from eco.sim.store import Objects
 from tests.sim.stories import (
@@ -226,6 +227,24 @@ def test_nor_unasked_where_the_real_cluster_has_burnt_its_number() -> None:
 
         assert generations(stage) == [1]
         assert WAY_OUT in stage.scene()
+
+    rehearsed(story)
+
+
+def test_rosters_that_it_has_left_under_a_burnt_number_cost_no_proof() -> None:
+    async def story(stage: Stage) -> None:
+        await burn(stage, 2)
+        stage.store.objects |= {f"{CLUSTER}/rosters/00000002/00000001.json": b"{}"}
+        await stage.for_seconds(40)
+        stage.network.parts = {"a": 1, "b": 2, "c": 3}
+        await stage.for_seconds(30)
+        await order(stage, 3)
+        await stage.for_seconds(30)
+
+        stage.network.heal()
+        await stage.until(founded(3), WELL, "recovered")
+
+        assert stage.judge.charters[3].loss is None
 
     rehearsed(story)
 

@@ -194,6 +194,8 @@ async def test_one_that_reads_a_long_log_is_alive_and_not_ready() -> None:
 
     async with calling(agent) as ask:
         assert [(await ask(f"GET /{probe}")).status for probe in ("livez", "readyz")] == [200, 503]
+        agent.now += 3600
+        assert (await ask("GET /livez")).status == 503, "its disk hangs"
 
 
 # ---------------------------------------------------------------- reading
