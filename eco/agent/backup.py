@@ -465,7 +465,8 @@ class Backups:
         view = self._last
         if self._listed is None or view is None or view.registry is None or self._rotten:
             return ()
-        mine = [snapshot for snapshot in self._listed.snapshots if snapshot.generation <= view.generation]
+        ours = own(self._listed, view.registry)  # it may have been listed while the registry was not known
+        mine = [snapshot for snapshot in ours.snapshots if snapshot.generation <= view.generation]
         reading = restored_from(view) | self._listed.reading
         return expired(mine, self.retention, self._now(), reading, view.registry.charters)
 

@@ -33,7 +33,7 @@ from eco.core.model import (
     Setup,
 )
 from eco.core.sight import Known, Sight, Unknown
-from eco.core.survivors import own
+from eco.core.survivors import HIDDEN, own
 from eco.core.view import authority, view_of
 from eco.errors import Corrupt, Refused, Unavailable
 
@@ -109,6 +109,8 @@ class Looker:
     _stamped: Disk | None = field(default=None, repr=False)
     """The data directory of the etcd that runs, when it was last seen with a stamp."""
     _listing: _Listing | None = field(default=None, repr=False)
+    _records: object = field(default=((), ()), repr=False)
+    """Orders and charters, as they were last known: one look without them ends no listing."""
 
     def heard(self, group: Group) -> None:
         """Take in a good answer of the provider."""
@@ -290,13 +292,14 @@ class Looker:
 
     def _writers(self, registry: Sight[RegistryView], peers: dict[str, Sight[Report]]) -> object:
         """How those are who could add a snapshot. Who has stopped saving, has lent, is back empty, or is said to be
-        lost by now may have left one."""
+        lost by now may have left one; and with a charter that has come, others may have."""
         reports = (sight.value for sight in peers.values() if isinstance(sight, Known))
-        orders = registry.value.orders if isinstance(registry, Known) else ()
+        if isinstance(registry, Known):
+            self._records = registry.value.orders, registry.value.charters
         listed = {(instance.name, instance.presence) for instance in self.known}
         others = {(r.incarnation, r.holding, r.saving, r.lent) for r in reports}
         mine = self.world.care.facts
-        return mine.saving, mine.rescued, others, listed, orders
+        return mine.saving, mine.rescued, others, listed, self._records
 
     async def _list(self) -> tuple[float, Sight[ArchiveView]]:
         answer = await _sight(LISTING, self.world.archive.look)
@@ -420,7 +423,7 @@ def restorable(archive: Sight[ArchiveView], registry: Sight[RegistryView]) -> Si
     if isinstance(archive, Unknown):
         return archive
     hidden = own(archive.value, registry.value if isinstance(registry, Known) else None).hidden
-    return Unknown(f"one may be newer than all that can be read: {hidden}") if hidden else archive
+    return Unknown(f"{HIDDEN}: {hidden}") if hidden else archive
 
 
 def _bared(o: Observation) -> Observation:

@@ -28,6 +28,7 @@ from eco.core.survivors import (
     is_witness,
     last_learners,
     late_learners,
+    needs_snapshots,
     off_their_volumes,
     ordered,
     passing,
@@ -92,7 +93,7 @@ def obstacle_to_source(view: View, memory: Memory, policy: Policy) -> str:
         or _fallen_silent(view, memory, policy)
         or _sign_of_life(view, memory, policy)
         or _earlier(view)
-        or _unread(view, memory)
+        or _unread(view, memory, policy)
         or _unread_asides(view, memory, policy)
         or _forced_beside(view)
         or _rolled_back(view)
@@ -481,11 +482,14 @@ def _forgotten(view: View, memory: Memory) -> str:
     return f"awaiting {listed(silent)}: {doubt}; or say that it does not: eco recover --lost {silent[0]}"
 
 
-def _unread(view: View, memory: Memory) -> str:
-    """Snapshots count wherever the logs alone do not prove that nothing is missing."""
+def _unread(view: View, memory: Memory, policy: Policy) -> str:
+    """Snapshots count wherever the logs alone do not prove that nothing is missing, and may disprove that."""
     order, archive = ordered(view), view.o.archive
-    if isinstance(archive, Unknown) and (order or not complete(view, memory)):
-        return f"the snapshots in the store are not known: {archive.because}"
+    if isinstance(archive, Unknown) and (order or needs_snapshots(view, memory)):
+        lasts = leaderless(view, memory) >= policy.unhealthy_member_ttl and complete(view, memory)
+        way_out = "; the logs seem whole: eco recover --accept-data-loss goes on from them without that list"
+        helps = lasts and not order and view.next_number == view.newest + 1
+        return f"the snapshots in the store are not known: {archive.because}{way_out if helps else ''}"
     if (savers := view.savers) and not order and not complete(view, memory):
         return f"awaiting the snapshot that {listed(savers)} is storing"
     return unusable(view, order)

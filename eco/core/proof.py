@@ -35,6 +35,7 @@ from eco.core.survivors import (
     falls_short,
     generation_told,
     is_preferred,
+    needs_snapshots,
     ordered,
     passing,
     reference,
@@ -293,7 +294,7 @@ def _outranked(view: View, memory: Memory, side: Side) -> str:
         return unknown if side.source == order.snapshot else "I1: an operator ordered another snapshot"
     hopeless = view.o.work.hopeless if view.o.work.number == view.next_number else {}
     snapshots = [s for s in told if s.key not in hopeless]
-    if not isinstance(view.o.archive, Known) and not complete(view, memory):
+    if not isinstance(view.o.archive, Known) and needs_snapshots(view, memory):
         return "I1: the snapshots are not known, and one of them may reach further"
     if view.savers and not order and not complete(view, memory):
         return "I1: a snapshot is being stored, and may reach further"

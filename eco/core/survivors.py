@@ -29,7 +29,7 @@ from eco.core.model import (
 )
 from eco.core.quorum import broken_by, majority
 from eco.core.seeding import excused, listed
-from eco.core.sight import Known
+from eco.core.sight import Known, Unknown
 from eco.core.view import LOST, Evidence, View, authority
 
 if TYPE_CHECKING:
@@ -41,6 +41,9 @@ if TYPE_CHECKING:
 
 SPARES = 3
 """Snapshots that are tried in place of a database that is garbage."""
+
+HIDDEN = "one may be newer than all that can be read"
+"""How it begins to be said that the snapshots were listed, and a manifest cannot be read."""
 
 HIGHEST = 1 << 61
 """No revision that is told is believed beyond this one, which leaves etcd's 63 bits room to go on."""
@@ -296,6 +299,16 @@ def complete(view: View, memory: Memory) -> bool:
     generation, index = memory.cautions.committed
     reach = max((s.last_index for s in data_sets(view) if s.generation == generation), default=0)
     return lossless(view) and not vanished(view) and (generation != view.newest or index <= reach)
+
+
+def needs_snapshots(view: View, memory: Memory) -> bool:
+    """Whether nothing is founded while they are not known. They alone may tell that the logs are not all there is: so a
+    listing is awaited that is slow, or fails, until a person accepts the loss. A manifest that cannot be read is not,
+    beside logs that seem whole."""
+    archive = view.o.archive
+    unlisted = isinstance(archive, Unknown) and archive != NOT_ASKED and not archive.because.startswith(HIDDEN)
+    skips = any(order.number > view.newest + 1 for order in view.orders)
+    return (unlisted and not view.may_begin_empty) or skips or not complete(view, memory)
 
 
 def _forgotten(view: View) -> bool:

@@ -1458,3 +1458,38 @@ async def test_one_more_is_taken_at_once_when_another_members_data_is_found_to_d
         await stage.turn(stage.look(suspecting("c")))
 
     assert await stage.taken() == [41, 41]
+
+
+async def test_a_list_that_was_made_while_the_registry_was_not_known_deletes_by_what_is_ours(
+    site: Site, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """The next look comes while the key of the newest is tried."""
+    stage = Stage(site, keep=Retention(ttl=HOUR, keep=3))
+    founding = m.Charter(2, m.Verdict.FOUNDS, "n", "t", "c", (), m.Origin.SURVIVOR, "a", "", "")
+    stage.registry = replace(stage.registry, charters=(founding,))
+    for index in range(900, 905):
+        await stage.archive.save(
+            streamed(database(index)),
+            generation=2,
+            cluster_id="c9",
+            registry_id="r9",
+            by="x",
+            etcd_version="",
+            members=("x",),
+            progress=lambda _: None,
+        )
+    for index in (41, 42, 43):
+        stage.etcd.index = index
+        await stage.turn()
+        stage.time.passed += 2 * HOUR
+
+    async def locked(_: m.Snapshot) -> str:
+        if 44 in await stage.taken():
+            stage.backups.seen(stage.look())
+        return ""
+
+    monkeypatch.setattr(stage.archive, "locked", locked)
+    stage.etcd.index = 44
+    await stage.turn(replace(stage.look(), registry=Unknown("no answer")))
+
+    assert await stage.taken() == [42, 43, 44, 900, 901, 902, 903, 904]

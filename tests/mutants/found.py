@@ -166,8 +166,8 @@ FOUND = (
     mutant(
         "found: a listing outlives a silent machine",
         "eco/agent/look.py",
-        "others, listed, orders",
-        "others, orders",
+        "others, listed, self._records",
+        "others, self._records",
         f"{NEWEST}a_slow_listing_does_not_pass_over_the_last_snapshot_of_a_silent_machine",
     ),
     mutant(
@@ -2398,7 +2398,7 @@ FOUND = (
     mutant(
         "found: what an agent without an address has set aside is not written down",
         "eco/agent/running.py",
-        '(MEMBER, "eco/old")',
+        "(MEMBER, OLD)",
         "(MEMBER,)",
         "tests/agent/test_agent_running.py::test_an_agent_without_an_address_writes_down_its_data_wherever_that_lies",
     ),
