@@ -110,7 +110,7 @@ class Looker:
     """The data directory of the etcd that runs, when it was last seen with a stamp."""
     _listing: _Listing | None = field(default=None, repr=False)
     _records: object = field(default=((), ()), repr=False)
-    """Orders and charters, as they were last known: one look without them ends no listing."""
+    """Orders and later charters, as they were last known: one look without them ends no listing."""
 
     def heard(self, group: Group) -> None:
         """Take in a good answer of the provider."""
@@ -292,10 +292,10 @@ class Looker:
 
     def _writers(self, registry: Sight[RegistryView], peers: dict[str, Sight[Report]]) -> object:
         """How those are who could add a snapshot. Who has stopped saving, has lent, is back empty, or is said to be
-        lost by now may have left one; and with a charter that has come, others may have."""
+        lost by now may have left one; and with a further charter, those of its generation may have come."""
         reports = (sight.value for sight in peers.values() if isinstance(sight, Known))
         if isinstance(registry, Known):
-            self._records = registry.value.orders, registry.value.charters
+            self._records = registry.value.orders, registry.value.charters[1:]
         listed = {(instance.name, instance.presence) for instance in self.known}
         others = {(r.incarnation, r.holding, r.saving, r.lent) for r in reports}
         mine = self.world.care.facts

@@ -77,6 +77,8 @@ class _Memory:
 
     group: str
     answer: _Answer | None = None
+    goes: bool = False
+    """The metadata service has said so: it knows before the APIs, and without them."""
     fates: Fates = field(default_factory=Fates)
 
 
@@ -130,7 +132,7 @@ class AutoScalingGroup:
             )
         except TimeoutError:
             raise Unavailable(f"the instance metadata service gave no answer within {self.deadline:g} s") from None
-        answer = self._memory.answer
+        answer, self._memory.goes = self._memory.answer, farewell != ""
         if answer is None or time.monotonic() >= answer.until:
             try:
                 answer = await self._asked(me)
@@ -159,7 +161,7 @@ class AutoScalingGroup:
                 await self._tell_hooks(LAUNCHING, "complete_lifecycle_action", LifecycleActionResult="CONTINUE")
             case _, "Pending:Wait":
                 await self._tell_hooks(LAUNCHING, "record_lifecycle_action_heartbeat")
-            case _, "Terminating" | "Terminating:Wait":
+            case _, state if self._memory.goes or state in {"Terminating", "Terminating:Wait"}:
                 await self._tell_hooks(TERMINATING, "record_lifecycle_action_heartbeat")
         if self._replaces and answer.is_well and news.broken in answer.states:
             log.warning("%s takes no part while all others do: the group is told to replace it.", news.broken)
@@ -230,11 +232,13 @@ class AutoScalingGroup:
             if name not in fates.gone and (address := _address(machines.get(name, {})))
         ]
         is_quiet = {*states.values()} == {"InService"} and len(states) == group["DesiredCapacity"]
+        # Who is detached lives on: a group that lets go of all has not ended them.
+        wanted = int(group["DesiredCapacity"]) or sum(state.startswith("Detach") for state in states.values())
         told = Group(
             instances=tuple(instances),
             # The group may want more for a while than it says: a refresh launches first, and ends an instance once
             # the new one is in service, which is when its node votes.
-            desired=max(int(group["DesiredCapacity"]), sum(i.presence is Presence.PRESENT for i in instances)),
+            desired=max(wanted, sum(i.presence is Presence.PRESENT for i in instances)),
             gone=fates.gone,
             identity=f"{me.account}/{me.region}/{self._memory.group}",
             medium=fates.medium(me.instance) or Medium.PERSISTENT,

@@ -73,7 +73,8 @@ class Metadata:
     def _ends_soon(self) -> bool:
         try:
             events = json.loads(self._get(_MAINTENANCE) or "[]")
-            due = [parsedate_to_datetime(event["NotBefore"]) for event in events if event["Code"] in _ENDS]
+            coming = (event for event in events if event.get("State") not in ("completed", "canceled"))
+            due = [parsedate_to_datetime(event["NotBefore"]) for event in coming if event["Code"] in _ENDS]
             return any(at - datetime.now(UTC) <= NOTICE for at in due)
         except (ValueError, KeyError, TypeError) as fault:
             raise Unavailable(f"the instance metadata service gives no list of scheduled events: {fault!r}") from fault

@@ -142,6 +142,13 @@ class PlayedGroup:
             else:
                 self.desired -= 1
 
+    def detach_all(self) -> None:
+        """The group desires none any more, and lets go of its instances once their load balancer has."""
+        with self._lock:
+            self.desired = 0
+            for machine in self._machines.values():
+                machine.lifecycle = "Detaching"
+
     def tell(self, name: str, path: str, text: str) -> None:
         """Have the metadata service of this instance say this."""
         self._machines[name].notices[path] = text

@@ -216,6 +216,18 @@ def test_a_volume_that_is_attached_but_not_mounted_has_not_been_wiped() -> None:
     assert (unmounted.holding, unmounted.evidence(recorded)) == (Holding.LATE, Evidence.UNKNOWN)
 
 
+@pytest.mark.parametrize(("now", "evidence"), [("vol-1", Evidence.WIPED), ("vol-2", Evidence.UNKNOWN)])
+def test_a_new_root_volume_of_the_same_image_is_not_the_old_one_wiped(now: str, evidence: Evidence) -> None:
+    recorded = replace(voter("a"), attached=("vol-1",))
+    o = scene(bare(), {}, charters=(founding(1, (recorded,)),))
+    assert isinstance(o.group, Known)
+    instances = tuple(replace(each, attached=(now,)) for each in o.group.value.instances)
+
+    view = View(replace(o, group=Known(replace(o.group.value, instances=instances))))
+
+    assert view.evidence(recorded) is evidence
+
+
 # ---------------------------------------------------------------- exchanged
 
 

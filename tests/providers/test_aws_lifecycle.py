@@ -127,6 +127,28 @@ async def test_a_group_that_is_to_be_empty_wants_nobody(cloud: Cloud, inside: In
     assert {instance.presence for instance in group.instances} == {Presence.LEAVING}
 
 
+async def test_a_group_that_lets_go_of_all_its_instances_has_not_ended_them(cloud: Cloud, inside: Inside) -> None:
+    (provider, *_) = await in_service(cloud, inside)
+
+    cloud.group.detach_all()
+
+    group = await group_when(provider, lambda group: {i.presence for i in group.instances} == {Presence.LEAVING}, SOON)
+    assert group.desired == 3
+
+
+async def test_an_instance_that_leaves_is_held_while_ec2_alone_does_not_answer(cloud: Cloud, inside: Inside) -> None:
+    (provider, *_) = await in_service(cloud, inside)
+    cloud.denied = "DescribeInstances"
+    cloud.group.scale_in(provider.me)
+    await wait_until(lambda: cloud.group.seen()[0].lifecycle == "Terminating:Wait", SOON, "held")
+    await provider.look()
+    before = cloud.group.now()[0].held_until
+
+    await provider.hear(UNDER_WAY)
+
+    assert cloud.group.now()[0].held_until > before
+
+
 @pytest.mark.parametrize("mood", ["ServiceUnavailable", "UnauthorizedOperation"])
 async def test_an_instance_that_is_told_to_go_leaves_also_while_the_apis_do_not_answer(
     cloud: Cloud, inside: Inside, mood: str
@@ -181,6 +203,16 @@ async def test_an_instance_leaves_shortly_before_a_scheduled_event_ends_it(
     event = {"NotBefore": at, "Code": code, "Description": "", "EventId": "instance-event-1", "State": "active"}
     cloud.group.tell(provider.me, MAINTENANCE, json.dumps([event]))
     assert (await provider.look()).instances[0].presence is presence
+
+
+@pytest.mark.parametrize("state", ["completed", "canceled"])
+async def test_an_event_that_is_over_takes_nobody_away(cloud: Cloud, inside: Inside, state: str) -> None:
+    provider = await inside.on(0)
+    event = {"NotBefore": "21 Jan 2019 09:00:43 GMT", "Code": "instance-stop", "State": state}
+
+    cloud.group.tell(provider.me, MAINTENANCE, json.dumps([event]))
+
+    assert (await provider.look()).instances[0].presence is Presence.PRESENT
 
 
 async def test_every_right_that_is_missing_is_named_before_it_is_needed(cloud: Cloud, inside: Inside) -> None:

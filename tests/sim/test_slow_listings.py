@@ -29,6 +29,11 @@ async def only_snapshots_tell_of_generation_2(stage: Stage) -> None:
     restore(stage, copy, but="/snapshots/")
 
 
+async def next_beat(stage: Stage) -> None:
+    counter = sign_of_life(stage)["counter"]
+    await stage.until(lambda _: sign_of_life(stage)["counter"] != counter, WELL, "a beat", every=0.05)
+
+
 def outcome(stage: Stage) -> list[object]:
     return [(n, c.source, c.loss and c.loss.says) for n, c in stage.judge.charters.items() if n > 1 and c.founders]
 
@@ -78,12 +83,11 @@ def test_logs_do_not_pass_for_whole_while_a_snapshot_that_has_more_is_listed(lis
     async def story(stage: Stage) -> None:
         await stage.for_seconds(60)
         while True:
-            counter = sign_of_life(stage)["counter"]
-            await stage.until(lambda _, c=counter: sign_of_life(stage)["counter"] != c, WELL, "a beat", every=0.05)
+            await next_beat(stage)
             await stage.for_seconds(1)
             disks = images(stage)
             await stage.for_seconds(7)
-            held = max(disk.files.log.index for disk in disks.values())
+            held = max(disk.files.log.index for disk in disks.values() if disk.files and disk.files.log)
             if max(s.consistent_index for s in stage.snapshots.values()) > held:
                 break
         off(stage)
