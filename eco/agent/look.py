@@ -16,6 +16,7 @@ from msgspec.structs import replace
 
 from eco.agent.address import former, omitted, struck_off
 from eco.core.model import (
+    BEING_LISTED,
     NOT_ASKED,
     NOT_RUNNING,
     NOT_SERVED,
@@ -63,8 +64,6 @@ RECENT = 5.0
 UNBROKEN = 15.0
 """Seconds within which the next is asked for, so that it stands until that is there: founding takes two looks."""
 
-UNLISTED = Unknown("the store's snapshots are being looked at")
-
 
 @dataclass(frozen=True)
 class _Listing:
@@ -78,7 +77,7 @@ class _Listing:
     def answer(self, writers: object) -> Sight[ArchiveView]:
         """What is known by it, now that the writers are so."""
         if writers != self.writers:
-            return UNLISTED
+            return BEING_LISTED
         return self.question.result()[1] if self.question.done() else self.meanwhile
 
     def age(self, now: float) -> float:
@@ -109,8 +108,8 @@ class Looker:
     _stamped: Disk | None = field(default=None, repr=False)
     """The data directory of the etcd that runs, when it was last seen with a stamp."""
     _listing: _Listing | None = field(default=None, repr=False)
-    _records: object = field(default=((), ()), repr=False)
-    """Orders and later charters, as they were last known: one look without them ends no listing."""
+    _records: object = field(default=((), (), ""), repr=False)
+    """Orders, later charters and the last manifest, as they were last known: one look without them ends no listing."""
 
     def heard(self, group: Group) -> None:
         """Take in a good answer of the provider."""
@@ -283,19 +282,19 @@ class Looker:
         writers = self._writers(registry, peers)
         patience, now, last = 0.0, self.world.now(), self._listing
         if last is None or last.age(now) > RECENT or (last.question.done() and last.writers != writers):
-            meanwhile = last.answer(writers) if last is not None and last.age(now) <= UNBROKEN else UNLISTED
+            meanwhile = last.answer(writers) if last is not None and last.age(now) <= UNBROKEN else BEING_LISTED
             last = self._listing = _Listing(writers, asyncio.create_task(self._list()), meanwhile)
             patience = deadline if deadline > HASTE else 0.0
         await asyncio.wait((last.question,), timeout=patience)
         answer, stocked = last.answer(writers), isinstance(registry, Known) and registry.value.manifests
-        return UNLISTED if stocked and answer == Known(ArchiveView()) else restorable(answer, registry)
+        return BEING_LISTED if stocked and answer == Known(ArchiveView()) else restorable(answer, registry)
 
     def _writers(self, registry: Sight[RegistryView], peers: dict[str, Sight[Report]]) -> object:
         """How those are who could add a snapshot. Who has stopped saving, has lent, is back empty, or is said to be
-        lost by now may have left one; and with a further charter, those of its generation may have come."""
+        lost by now may have left one; and a copy of the store may have been given more."""
         reports = (sight.value for sight in peers.values() if isinstance(sight, Known))
         if isinstance(registry, Known):
-            self._records = registry.value.orders, registry.value.charters[1:]
+            self._records = registry.value.orders, registry.value.charters[1:], registry.value.manifests
         listed = {(instance.name, instance.presence) for instance in self.known}
         others = {(r.incarnation, r.holding, r.saving, r.lent) for r in reports}
         mine = self.world.care.facts

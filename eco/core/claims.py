@@ -11,7 +11,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from eco.core.apart import strays
-from eco.core.model import MEMBER, DataSet, Holding, Medium, Presence
+from eco.core.model import BEING_LISTED, MEMBER, DataSet, Holding, Medium, Presence
 from eco.core.quorum import majority
 from eco.core.seeding import OWNERLESS, excused, listed, obstacle_to_birth, to_watch, unwatched_word
 from eco.core.sight import Known, Unknown
@@ -33,6 +33,7 @@ from eco.core.survivors import (
     ordered,
     passing,
     removals,
+    skipped,
     strangers,
     told_registry,
     unmounted,
@@ -488,7 +489,7 @@ def _unread(view: View, memory: Memory, policy: Policy) -> str:
     if isinstance(archive, Unknown) and (order or needs_snapshots(view, memory)):
         lasts = leaderless(view, memory) >= policy.unhealthy_member_ttl and complete(view, memory)
         way_out = "; the logs seem whole: eco recover --accept-data-loss goes on from them without that list"
-        helps = lasts and not order and view.next_number == view.newest + 1
+        helps = lasts and not order and archive != BEING_LISTED and not skipped(view)
         return f"the snapshots in the store are not known: {archive.because}{way_out if helps else ''}"
     if (savers := view.savers) and not order and not complete(view, memory):
         return f"awaiting the snapshot that {listed(savers)} is storing"

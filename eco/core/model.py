@@ -258,8 +258,8 @@ class RegistryView(Struct, frozen=True):
     former: Mapping[int, tuple[Voter, ...]] = field(default_factory=dict)
     illegible: int = 0
     """The newest generation whose `former` voters are not all known, as a roster cannot be read; 0 for none."""
-    manifests: bool = False
-    """Whether the manifest of a snapshot was listed with these records."""
+    manifests: str = ""
+    """The last manifest of a snapshot, by name, that was listed with these records; "" for none."""
     sighted: bool = False
     """Whether an agent has seen etcd's data while there was no charter (decision 56)."""
     rostered: int = 0
@@ -977,7 +977,10 @@ NOT_RUNNING = Unknown("etcd does not run")
 SHUT_OUT = "it serves, and turns eco away"
 """How the reason begins where etcd tells nothing else: it confirms a read before it looks at who asks."""
 NOT_SERVED = Unknown("no peer serves")
+SKIPPED = "the registry had lost it"
+"""The evidence of a number that an order has passed over."""
 NOT_ASKED = Unknown("the store's snapshots were not looked at")
+BEING_LISTED = Unknown("the store's snapshots are being looked at")
 NOT_COMPARED = Unknown("what etcd would be started with was not looked at")
 
 

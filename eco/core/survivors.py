@@ -15,8 +15,10 @@ from msgspec.structs import replace
 from eco.core.apart import strays
 from eco.core.instants import instant
 from eco.core.model import (
+    BEING_LISTED,
     MEMBER,
     NOT_ASKED,
+    SKIPPED,
     ArchiveView,
     Data,
     DataSet,
@@ -303,12 +305,18 @@ def complete(view: View, memory: Memory) -> bool:
 
 def needs_snapshots(view: View, memory: Memory) -> bool:
     """Whether nothing is founded while they are not known. They alone may tell that the logs are not all there is: so a
-    listing is awaited that is slow, or fails, until a person accepts the loss. A manifest that cannot be read is not,
+    listing is awaited, and one that fails until a person accepts the loss. A manifest that cannot be read is not,
     beside logs that seem whole."""
     archive = view.o.archive
     unlisted = isinstance(archive, Unknown) and archive != NOT_ASKED and not archive.because.startswith(HIDDEN)
-    skips = any(order.number > view.newest + 1 for order in view.orders)
-    return (unlisted and not view.may_begin_empty) or skips or not complete(view, memory)
+    waived = view.may_begin_empty and archive != BEING_LISTED
+    return (unlisted and not waived) or (view.orders != () and skipped(view)) or not complete(view, memory)
+
+
+def skipped(view: View) -> bool:
+    """Whether an order has passed over a number since the newest generation: snapshots alone may tell of it."""
+    charters = view.registry.charters if view.registry is not None else ()
+    return any(c.number > view.newest and c.evidence == SKIPPED for c in charters)
 
 
 def _forgotten(view: View) -> bool:

@@ -1109,8 +1109,8 @@ class View:
         if not records or self.disk is None:
             return True
         last, volume = records[-1], self.my_volume
-        # A volume of the same image agrees with the recorded one in all that the machine can tell.
-        exchanged = last.attached != () and not {*self.attached_to(self.o.me)} <= {*last.attached}
+        # A volume of the same image agrees with the recorded one in all that the machine can tell: the provider has to.
+        exchanged = last.attached != () and not (self.group and {*self.attached_to(self.o.me)} <= {*last.attached})
         mine = last.incarnation == self.disk.stamp.incarnation or (volume == last.volume != "" and not exchanged)
         given_up = self._ordered_lost(last) and self.medium_of(self.o.me) is Medium.EPHEMERAL  # nothing will be mounted
         return last.medium is Medium.EPHEMERAL or mine or self.deleted(last) or given_up

@@ -15,7 +15,7 @@ from msgspec.structs import replace
 
 from eco.core import claims, reseeding, seeding, survivors
 from eco.core.decision import Cautions, Memory, Situation
-from eco.core.model import MEMBER, ArchiveView, Charter, DataSet, Holding, Origin, Report, Snapshot, Verdict
+from eco.core.model import MEMBER, SKIPPED, ArchiveView, Charter, DataSet, Holding, Origin, Report, Snapshot, Verdict
 from eco.core.seeding import listed
 from eco.core.sight import Known, Sight, Unknown
 from eco.core.view import LOST, Evidence, View, former_member
@@ -241,7 +241,7 @@ def _with(o: Observation, order: Order | None) -> Observation:
     if order is None or isinstance(o.registry, Unknown):
         return o
     registry, skipped = o.registry.value, range(View(o).next_number, order.number)[-1:]
-    burnt = (Charter(number, Verdict.BURNS, "", "", "", (), Origin.NOTHING, order.by, "", "") for number in skipped)
+    burnt = (Charter(n, Verdict.BURNS, "", "", "", (), Origin.NOTHING, order.by, "", SKIPPED) for n in skipped)
     written = replace(registry, charters=(*registry.charters, *burnt), orders=(*registry.orders, order))
     return replace(o, registry=Known(written))
 

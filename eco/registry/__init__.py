@@ -38,7 +38,7 @@ from zlib import crc32
 from msgspec.structs import replace
 
 from eco.config.kinds import CLUSTER
-from eco.core.model import SIGHTING, Beat, Charter, Order, Origin, RegistryView, Roster, Verdict, Voter
+from eco.core.model import SIGHTING, SKIPPED, Beat, Charter, Order, Origin, RegistryView, Roster, Verdict, Voter
 from eco.errors import Bug, ConfigError, Corrupt, Problem, Refused, Unavailable
 from eco.formats import dump, parse
 from eco.registry.records import (
@@ -206,7 +206,7 @@ class Registry:
             illegible=illegible,
             sighted=SIGHTING in keys,
             rostered=max(_logs(keys), default=0),
-            manifests=any(map(_MANIFEST.fullmatch, keys)),
+            manifests=max(filter(_MANIFEST.fullmatch, keys), default=""),
             orders=await self._orders(keys, decided),
             authority=max(
                 (
@@ -476,7 +476,7 @@ class Registry:
         if number - max(decided, default=number) > _MOST_LOST:
             raise Refused(f"the last number that is decided is {max(decided)}: nothing can be ordered for {number}")
         for lost in sorted({*range(min(decided, default=number), number)} - decided):
-            charter = await self._burn(lost, "the registry had lost it", self._drawn())
+            charter = await self._burn(lost, SKIPPED, self._drawn())
             if charter.verdict is Verdict.FOUNDS:
                 raise Refused(f"{charter.by} has just founded generation {lost}: look again")
 

@@ -219,11 +219,13 @@ class AutoScalingGroup:
             raise Unavailable(f"EC2 does not know this instance, {me.instance}, yet")
         fates.learn(machines, time.monotonic())
         partial = await self._settled(self._services[1], me.instance) if fates.kept else ""
+        # Who is detached lives on: a group that lets go of all has not ended them, and nobody takes their places.
+        freed = not group["DesiredCapacity"] and all(state.startswith("Detach") for state in states.values())
         instances = [
             Instance(
                 name,
                 address,
-                presence=_presence(state),
+                presence=Presence.PRESENT if freed else _presence(state),
                 medium=fates.medium(name),
                 zone=str(machines[name].get("Placement", {}).get("AvailabilityZone", "")),
                 attached=fates.volumes(name),
@@ -232,13 +234,11 @@ class AutoScalingGroup:
             if name not in fates.gone and (address := _address(machines.get(name, {})))
         ]
         is_quiet = {*states.values()} == {"InService"} and len(states) == group["DesiredCapacity"]
-        # Who is detached lives on: a group that lets go of all has not ended them.
-        wanted = int(group["DesiredCapacity"]) or sum(state.startswith("Detach") for state in states.values())
         told = Group(
             instances=tuple(instances),
             # The group may want more for a while than it says: a refresh launches first, and ends an instance once
             # the new one is in service, which is when its node votes.
-            desired=max(wanted, sum(i.presence is Presence.PRESENT for i in instances)),
+            desired=max(int(group["DesiredCapacity"]), sum(i.presence is Presence.PRESENT for i in instances)),
             gone=fates.gone,
             identity=f"{me.account}/{me.region}/{self._memory.group}",
             medium=fates.medium(me.instance) or Medium.PERSISTENT,

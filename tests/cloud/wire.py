@@ -112,7 +112,9 @@ class Cloud:
             ),
             "/latest/meta-data/placement/availability-zone/": f"{REGION}{machine.zone}",
             "/latest/meta-data/autoscaling/target-lifecycle-state": (
-                "InService" if machine.counts else "Terminated" if machine.lifecycle else ""
+                "InService"
+                if machine.counts
+                else {"Detaching": "Detached", "": ""}.get(machine.lifecycle, "Terminated")
             ),
             ROLE: "node",
             f"{ROLE}node": json.dumps({"Code": "Success", **CREDENTIALS, "Token": "", "Expiration": expires}),

@@ -226,6 +226,7 @@ def test_a_new_root_volume_of_the_same_image_is_not_the_old_one_wiped(now: str, 
     view = View(replace(o, group=Known(replace(o.group.value, instances=instances))))
 
     assert view.evidence(recorded) is evidence
+    assert View(replace(o, group=Unknown("no answer"))).evidence(recorded) is Evidence.UNKNOWN
 
 
 # ---------------------------------------------------------------- exchanged

@@ -1635,8 +1635,8 @@ FOUND = (
     mutant(
         "found: an empty listing stands beside records with manifests",
         "eco/agent/look.py",
-        "UNLISTED if stocked and answer",
-        "UNLISTED if False and answer",
+        "BEING_LISTED if stocked and answer",
+        "BEING_LISTED if False and answer",
         "tests/agent/test_agent_look.py::test_a_listing_of_a_store_that_looked_empty_does_not_stand_once_it_is_back",
     ),
     mutant(
@@ -2580,7 +2580,7 @@ FOUND = (
     mutant(
         "found: an order needs the owner object that it is to bring back",
         "eco/registry/__init__.py",
-        'self._burn(lost, "the registry had lost it", self._drawn())',
+        "self._burn(lost, SKIPPED, self._drawn())",
         'self.burn(lost, evidence="", nonce=self._drawn())',
         "tests/sim/test_ownerless_stores.py::test_an_order_goes_on_behind_a_charter_that_is_lost_too",
     ),

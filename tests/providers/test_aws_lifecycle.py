@@ -128,12 +128,13 @@ async def test_a_group_that_is_to_be_empty_wants_nobody(cloud: Cloud, inside: In
 
 
 async def test_a_group_that_lets_go_of_all_its_instances_has_not_ended_them(cloud: Cloud, inside: Inside) -> None:
-    (provider, *_) = await in_service(cloud, inside)
+    await in_service(cloud, inside)
 
     cloud.group.detach_all()
 
-    group = await group_when(provider, lambda group: {i.presence for i in group.instances} == {Presence.LEAVING}, SOON)
-    assert group.desired == 3
+    await wait_until(lambda: cloud.group.seen()[0].lifecycle == "Detaching", SOON, "let go of")
+    group = await (await inside.on(0)).look()
+    assert (group.desired, {i.presence for i in group.instances}) == (3, {Presence.PRESENT})
 
 
 async def test_an_instance_that_leaves_is_held_while_ec2_alone_does_not_answer(cloud: Cloud, inside: Inside) -> None:

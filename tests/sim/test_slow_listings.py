@@ -8,8 +8,8 @@ import pytest
 
 from eco.errors import Unavailable
 from eco.snapshots import Archive
-from tests.sim.stories import LONG, WELL, founded, order, sign_of_life, told
-from tests.sim.test_copied_stores import complete, failover
+from tests.sim.stories import LONG, WELL, founded, order, sign_of_life, told, wipe_all
+from tests.sim.test_copied_stores import burn, complete, failover, only
 from tests.sim.test_restored_stores import old_disks_come_back, recover, restore
 from tests.sim.test_reverts_and_more import off
 from tests.sim.test_set_back import images, set_back
@@ -76,24 +76,44 @@ def test_the_order_that_is_the_way_out_does_not_pass_over_the_later_generation(l
     told("abc", story, loses=True)
 
 
+async def set_back_behind_a_snapshot(stage: Stage) -> None:
+    """All are off, on images that are younger than the last sign of life, and older than the last snapshot."""
+    await stage.for_seconds(60)
+    while True:
+        await next_beat(stage)
+        await stage.for_seconds(1)
+        disks = images(stage)
+        await stage.for_seconds(7)
+        held = max(disk.files.log.index for disk in disks.values() if disk.files and disk.files.log)
+        if max(s.consistent_index for s in stage.snapshots.values()) > held:
+            break
+    off(stage)
+    set_back(stage, disks)
+
+
 @pytest.mark.parametrize("listing", LISTINGS)
 def test_logs_do_not_pass_for_whole_while_a_snapshot_that_has_more_is_listed(listing: float) -> None:
-    """The images are younger than the last sign of life, and older than the last snapshot."""
-
     async def story(stage: Stage) -> None:
-        await stage.for_seconds(60)
-        while True:
-            await next_beat(stage)
-            await stage.for_seconds(1)
-            disks = images(stage)
-            await stage.for_seconds(7)
-            held = max(disk.files.log.index for disk in disks.values() if disk.files and disk.files.log)
-            if max(s.consistent_index for s in stage.snapshots.values()) > held:
-                break
-        off(stage)
-        set_back(stage, disks)
+        await set_back_behind_a_snapshot(stage)
         stage.store.listing = listing
+
         on_elsewhere(stage, "abc")
+
+        await stage.until(founded(2), WELL, "recovered")
+        assert "snapshots/" in stage.judge.charters[2].source, outcome(stage)
+
+    told("abc", story, snapshots_every=23, loses=True)
+
+
+def test_nor_for_a_person_who_accepts_a_loss() -> None:
+    async def story(stage: Stage) -> None:
+        await set_back_behind_a_snapshot(stage)
+        stage.store.listing = 30.0
+        on_elsewhere(stage, "ab")
+        await stage.for_seconds(LONG)
+
+        await recover(stage, "a", "c", accept_data_loss=True)
+
         await stage.until(founded(2), WELL, "recovered")
         assert "snapshots/" in stage.judge.charters[2].source, outcome(stage)
 
@@ -105,17 +125,20 @@ async def fails(_: Archive) -> None:
 
 
 def test_a_person_can_go_on_from_whole_logs_without_a_list(monkeypatch: pytest.MonkeyPatch) -> None:
+    """A number that was burnt in ordinary life tells of no generation."""
+
     async def story(stage: Stage) -> None:
+        await burn(stage, 2)
         await stage.for_seconds(30)
         off(stage)
         monkeypatch.setattr(Archive, "look", fails)
         on_elsewhere(stage, "abc")
         await stage.until(lambda _: "--accept-data-loss goes on" in stage.scene(), WELL, "told")
 
-        await order(stage, 2, accept_data_loss=True)
+        await order(stage, 3, accept_data_loss=True)
 
-        await stage.until(founded(2), WELL, "recovered")
-        assert stage.judge.charters[2].loss is None
+        await stage.until(founded(3), WELL, "recovered")
+        assert stage.judge.charters[3].loss is None
 
     told("abc", story)
 
@@ -145,5 +168,25 @@ def test_a_listing_of_before_a_charter_came_does_not_stand_for_after(listing: fl
         complete(stage, whole)
         await stage.until(founded(3), WELL, "recovered")
         assert "snapshots/00000002/" in stage.judge.charters[3].source
+
+    told("abc", story, snapshots_every=20, loses=True)
+
+
+@pytest.mark.parametrize("phase", [0, 2, 4])
+def test_nor_one_of_before_the_first_charter_came(phase: int) -> None:
+    async def story(stage: Stage) -> None:
+        await stage.until(lambda _: bool(stage.snapshots), WELL, "backed up")
+        old = only(stage, "/snapshots/")
+        await stage.for_seconds(120)
+        off(stage)
+        whole, newest = dict(stage.store.objects), max(stage.snapshots)
+        stage.store.objects = {k: v for k, v in whole.items() if "/charters/" not in k and "/snapshots/" not in k} | old
+        wipe_all(stage)
+        await stage.for_seconds(2 * LONG + 60 + phase)
+
+        complete(stage, whole)
+
+        await stage.until(founded(2), WELL, "recovered")
+        assert newest.endswith(stage.judge.charters[2].source), outcome(stage)
 
     told("abc", story, snapshots_every=20, loses=True)
