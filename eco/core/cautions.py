@@ -37,6 +37,7 @@ def cautioned(view: View, memory: Memory, policy: Policy) -> Cautions:
         outdone=_outdone(view, told),
         outvoted=_outvoted(view, memory, policy),
         committed=_committed(view, memory),
+        set_back=not view.quorum_seen and (told.set_back or view.my_id in view.reverted),
     )
 
 

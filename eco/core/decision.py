@@ -81,6 +81,8 @@ class Cautions(Struct, frozen=True):
     """Why they had me leave it to others to start, as disks were set back or copied; until a quorum serves."""
     committed: tuple[int, int] = (0, 0)
     """The generation of my data, and the highest index that was called committed since a quorum was seen to serve."""
+    set_back: bool = False
+    """My disk was seen to be set back, and no quorum has served since: the next agent cannot read a running log."""
 
 
 class Memory(Struct, frozen=True):

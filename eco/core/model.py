@@ -940,6 +940,8 @@ class Report(Struct, frozen=True):
     """Where it sees etcd's data one level off `member/`: no first generation is founded beside that."""
     ever_committed: int = 0
     """The highest raft index of the newest generation that it has heard called committed in this outage."""
+    set_back: bool = False
+    """Its disk was seen to be set back in this outage."""
     unheard: tuple[DataSet, ...] = ()
     """What peers that are silent have told it that they hold, in this outage."""
     last_learners: tuple[Voter, ...] = ()

@@ -543,9 +543,9 @@ async def test_a_listing_of_a_store_that_looked_empty_does_not_stand_once_it_is_
     assert (await a.look()).archive == Known(ArchiveView())
 
     site.store.objects[f"{a.world.cluster}/snapshots/00000001/{1:016x}-20300101t000000z-a.json"] = b"{}"
-    site.snapshots.append(SNAPSHOT)
     assert unknown((await a.look()).archive) == "the store's snapshots are being looked at"
 
+    site.snapshots.append(SNAPSHOT)
     site.now.sleep(RECENT + 1)
     assert (await a.look()).archive == Known(ArchiveView((SNAPSHOT,)))
 

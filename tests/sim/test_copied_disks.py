@@ -223,8 +223,8 @@ def test_patience_runs_beside_a_copy_that_has_no_more_than_a_voter() -> None:
 
 async def drill(stage: Stage) -> Volume:
     """The disk of c after a drill in a closed network. The cluster has gone on as well, but not as far, and serves."""
-    before = await power_cycled(stage)
     stage.store.down = "a closed network"
+    before = await power_cycled(stage)
     await stage.for_seconds(400)
     off(stage)
     drilled = images(stage)

@@ -267,6 +267,7 @@ def test_nothing_is_lost_where_the_only_whole_log_has_led_although_its_agent_was
     async def story(stage: Stage) -> None:
         before = await power_cycled(stage)
         await stage.for_seconds(400)
+        await stage.until(in_step("a"), WELL, "in step", every=INSTANT)
         off(stage)
         whole, *others = stage.machines.values()
         for machine in others:
@@ -280,9 +281,36 @@ def test_nothing_is_lost_where_the_only_whole_log_has_led_although_its_agent_was
 
         for machine in others:
             assert machine.process is not None
+            await stage.until(in_step(machine.name), WELL, "in step", every=INSTANT)
             serving(stage).move(machine.process.files.member)
             await stage.for_seconds(OFTEN)
 
         assert generations(stage) == [1], stage.judge.charters[2].loss
 
     told("abc", story)
+
+
+def test_who_lags_does_not_join_an_image_whose_agent_was_restarted() -> None:
+    """The new agent cannot read the log of the etcd that runs."""
+
+    async def story(stage: Stage) -> None:
+        await stage.for_seconds(30)
+        before = await power_cycled(stage)
+        await stage.for_seconds(300)
+        off(stage, "b")
+        await stage.for_seconds(100)
+        await stage.until(lambda _: holds(stage.machines["c"], serving(stage).committed), WELL, "c", every=INSTANT)
+        off(stage)
+        one_image(stage.machines["a"], before)
+        on(stage, "a")
+        await stage.for_seconds(400)
+        stage.machines["a"].kill_agent()
+        await stage.for_seconds(20)
+
+        on(stage, "b")
+        await stage.for_seconds(5)
+        on(stage, "c")
+
+        await stage.until(healthy("abc"), WELL, "well")
+
+    told("abc", story, policy=AVAILABLE)
