@@ -135,13 +135,18 @@ async def test_an_agent_is_known_to_members_whose_tokens_differ(
     jwt = JwtConfig(sign_method="ES256", generate=True)
     await signing.begin(jwt, Secrets(tmp_path / "keys", Registry(MemoryStore(), "k", "a")), lived=False)
     signed.flags = (*signed.flags, f"--auth-token={signing.flag(jwt, tmp_path / 'keys')}")
-    agent = EtcdClient(logins=lambda: (Login(AGENT, drawn(SECRET, AGENT)),))
+    agent, stranger = EtcdClient(logins=lambda: (Login(AGENT, drawn(SECRET, AGENT)),)), EtcdClient()
     async with serving([signed, plain], agent):
         await Keeper(ACL, SECRET).apply(agent, signed.urls)
 
         async def known() -> bool:
             return await may(agent.alarms(signed.urls)) and await may(agent.alarms(plain.urls))
 
+        async def shut() -> bool:
+            return not await may(stranger.alarms(plain.urls))
+
+        await until(shut, 20, "the second has turned authentication on")  # before that it knows everybody
+        await stranger.close()
         await until(known, 20, "both know the agent")
         assert [await known() for _ in range(5)] == [True] * 5
     await agent.close()

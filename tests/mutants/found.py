@@ -619,7 +619,7 @@ FOUND = (
         "eco/core/survivors.py",
         "    if archive is None:\n        return None",
         "    if archive is None:\n        return ()",
-        "tests/sim/test_traces_of_recoveries.py::test_a_log_is_not_given_up_while_the_snapshots_that_it_could_go_on_from_are_being_listed",
+        "tests/sim/test_traces_of_recoveries.py::test_a_log_is_not_given_up_while_the_snapshots_that_it_could_go_on_from_are_not_known",
     ),
     mutant(
         "found: a link to a late disk counts as wiped",

@@ -63,6 +63,7 @@ def said(machine: Machine) -> str:
 
 
 @pytest.mark.parametrize(("upload", "listing"), [(0, 0), (400, 0), (0, 20), (3, 0), (7, 3)])
+@pytest.mark.usefixtures("crowded_bucket")
 def test_nothing_is_lost_however_slow_the_store_is(upload: float, listing: float) -> None:
     async def story(stage: Stage) -> None:
         longest, behind = await bereave(stage)

@@ -94,6 +94,7 @@ def test_a_store_that_takes_a_second_for_every_request_is_recovered_from() -> No
 
 
 @pytest.mark.parametrize("phase", range(0, 21, 2))
+@pytest.mark.usefixtures("crowded_bucket")
 def test_a_slow_listing_does_not_pass_over_the_last_snapshot_of_a_silent_machine(phase: int) -> None:
     async def story(stage: Stage) -> None:
         await stage.until(lambda stage: bool(stage.snapshots), WELL, "backed up")

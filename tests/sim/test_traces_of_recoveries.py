@@ -12,6 +12,7 @@ from eco.core.model import Exit, Order, Pledge, Presence
 from eco.errors import Unavailable
 from eco.orders.wishes import Wish, request
 from eco.sim.stage import Stage, healthy
+from eco.snapshots import Archive
 from eco.status.asked import order_of
 from tests.sim.stories import (
     INSTANT,
@@ -36,6 +37,7 @@ from tests.sim.stories import (
 from tests.sim.test_restored_stores import looked, recover, restore
 
 if TYPE_CHECKING:
+    from eco.core.model import ArchiveView
     from eco.sim.machine import Machine
 
 
@@ -902,16 +904,24 @@ def test_a_founder_that_ruins_every_generation_founds_a_few_and_then_says_so(nam
     told(names, story)
 
 
-def test_a_log_is_not_given_up_while_the_snapshots_that_it_could_go_on_from_are_being_listed() -> None:
-    """Of two voters one proves that nothing is lost, so that the claim does not await the list."""
+def test_a_log_is_not_given_up_while_the_snapshots_that_it_could_go_on_from_are_not_known(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    """Of two voters one proves that nothing is lost, so that the claim awaits no manifest that cannot be read."""
+    plain = Archive.look
+
+    async def look(archive: Archive) -> ArchiveView:
+        return replace(await plain(archive), unread={f"snapshots/00000001/{'f' * 16}-x.json": "it is denied"})
 
     async def story(stage: Stage) -> None:
         await stage.for_seconds(100)
         survivor, other = stage.machines.values()
         assert survivor.volume.files is not None
         survivor.volume.files.rotten = survivor.volume.files.baseless = True
-        stage.store.listing = 20
-        wipe(other)
+        with monkeypatch.context() as denied:
+            denied.setattr(Archive, "look", look)
+            wipe(other)
+            await stage.for_seconds(60)
 
         await stage.until(founded(2), WELL, "recovered")
         await stage.until(healthy("ab"), WELL, "well")
