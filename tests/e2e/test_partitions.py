@@ -285,7 +285,8 @@ def test_nodes_that_are_cut_off_one_by_one_and_return_in_another_order_row21(eag
 
 
 def test_one_that_is_cut_off_and_asks_for_no_evidence_is_convicted(new_parted: Callable[..., Parted]) -> None:
-    fleet = new_parted()
+    """Were the others to store snapshots all the time, it would begin anew from each, and never found."""
+    fleet = new_parted(extra={**EAGER, "snapshot": {"interval": "1h"}})
     make_fragile(fleet, fleet["a"], without=["evidence", "vetting"])
     fleet.born()
 
