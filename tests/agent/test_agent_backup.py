@@ -230,12 +230,20 @@ async def test_one_follows_when_authentication_is_turned_on_and_etcd_is_asked_no
     assert sum(asked.startswith("log-in") for asked in stage.etcd.asked) == 2
 
 
-async def of_another_generation(stage: Stage, index: int, *, generation: int = 1, authentication: bool = False) -> None:
-    await stage.archive.save(
+async def of_another_generation(  # noqa: PLR0913 - what tells one snapshot from another
+    stage: Stage,
+    index: int,
+    *,
+    generation: int = 1,
+    cluster_id: str = "old",
+    registry_id: str = "r",
+    authentication: bool = False,
+) -> m.Snapshot:
+    return await stage.archive.save(
         streamed(database(index, authentication=authentication)),
         generation=generation,
-        cluster_id="old",
-        registry_id="r",
+        cluster_id=cluster_id,
+        registry_id=registry_id,
         by="b",
         etcd_version="3.6.14",
         members=(),
@@ -966,17 +974,7 @@ async def test_what_held_everything_this_morning_is_there_at_noon_however_long_i
 
 async def test_what_the_newest_generation_was_restored_from_is_kept(site: Site) -> None:
     stage = Stage(site, keep=THE_NEWEST)
-    raw = database(30)
-    source = await stage.archive.save(
-        streamed(raw),
-        generation=1,
-        cluster_id="c1",
-        registry_id="r",
-        by="c",
-        etcd_version="",
-        members=("c",),
-        progress=lambda _: None,
-    )
+    source = await of_another_generation(stage, 30, generation=1, cluster_id="c1")
     charter = m.Charter(2, m.Verdict.FOUNDS, "n", "t", "c", (), m.Origin.SNAPSHOT, "a", "", "", source=source.key)
     order = m.Order(3, 1, "n", "a", "", snapshot="another")
     stage.registry = m.RegistryView(charters=(charter,), orders=(order,))
@@ -993,19 +991,7 @@ async def test_the_last_one_stays_of_a_cluster_that_mine_has_not_come_from(
     site: Site, origin: m.Origin, left: int
 ) -> None:
     stage = Stage(site, keep=THE_NEWEST)
-    earlier = [
-        await stage.archive.save(
-            streamed(database(index)),
-            generation=1,
-            cluster_id="c1",
-            registry_id="r",
-            by="c",
-            etcd_version="",
-            members=("c",),
-            progress=lambda _: None,
-        )
-        for index in (900, 901)
-    ]
+    earlier = [await of_another_generation(stage, index, generation=1, cluster_id="c1") for index in (900, 901)]
     stage.registry = m.RegistryView(charters=(m.Charter(2, m.Verdict.FOUNDS, "n", "t", "c", (), origin, "a", "", ""),))
 
     for _ in range(3):
@@ -1020,16 +1006,7 @@ async def test_those_of_a_later_generation_neither_crowd_out_the_own_nor_are_del
     """They may be a drill's, or those of the cluster that has followed this one."""
     stage = Stage(site, keep=THE_NEWEST)
     for index in (7, 8):
-        await stage.archive.save(
-            streamed(database(index)),
-            generation=3,
-            cluster_id="c3",
-            registry_id="r",
-            by="x",
-            etcd_version="",
-            members=("x",),
-            progress=lambda _: None,
-        )
+        await of_another_generation(stage, index, generation=3, cluster_id="c3")
 
     await stage.turn()
 
@@ -1468,16 +1445,7 @@ async def test_a_list_that_was_made_while_the_registry_was_not_known_deletes_by_
     founding = m.Charter(2, m.Verdict.FOUNDS, "n", "t", "c", (), m.Origin.SURVIVOR, "a", "", "")
     stage.registry = replace(stage.registry, charters=(founding,))
     for index in range(900, 905):
-        await stage.archive.save(
-            streamed(database(index)),
-            generation=2,
-            cluster_id="c9",
-            registry_id="r9",
-            by="x",
-            etcd_version="",
-            members=("x",),
-            progress=lambda _: None,
-        )
+        await of_another_generation(stage, index, generation=2, cluster_id="c9", registry_id="r9")
     for index in (41, 42, 43):
         stage.etcd.index = index
         await stage.turn()
