@@ -211,6 +211,7 @@ class Credentials:
         self._now: _InUse | None = None
         self._ours = False
         self._unborn = False
+        self._astray = False
         self._compared = -COMPARED
         self._newest = 0
         self._oldest = 0
@@ -348,7 +349,16 @@ class Credentials:
             if mine:
                 return mine
             raise
+        self._astray = not set(held) <= set(mine) and await self._may_be_foreign()
         return self._keep(counting(held, self._wall()))
+
+    async def _may_be_foreign(self) -> bool:
+        """Whether the store is another group's, or does not tell. Its authority is used all the same, for an heir has
+        to be heard before it takes over; but a copy would be given to the right store, once that is configured."""
+        try:
+            return self._group != "" and (await self._vault.look()).is_foreign_to(self._group)
+        except (Unavailable, Refused, Corrupt):
+            return True
 
     # ------------------------------------------------------------ keeping it
 
@@ -435,7 +445,8 @@ class Credentials:
         counts = counting(held.values(), self._wall())
         known |= {each.number: each for each in held.values() if each.number > max(known) or each in counts}
         authorities = tuple(known[number] for number in sorted(known))
-        if authorities != self._authorities:
+        uncopied, self._astray = self._astray, False
+        if uncopied or authorities != self._authorities:
             await self._follow(authorities)
 
     async def _follow(self, authorities: tuple[Authority, ...]) -> None:
@@ -473,7 +484,8 @@ class Credentials:
 
     def _keep(self, authorities: tuple[Authority, ...]) -> tuple[Authority, ...]:
         """Copies of these, and of no others: what counted yesterday does not count again after a restart."""
-        files = {self._home / f"authority-{each.number}.json": dump(each) for each in authorities}
+        copied = () if self._astray else authorities
+        files = {self._home / f"authority-{each.number}.json": dump(each) for each in copied}
         files |= {self.file_of(each): each.certificate.encode() for each in authorities}
         for path, content in files.items():
             self._write(path, content)

@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 import pytest
 from msgspec.structs import replace
 
-from eco.agent.credentials import Credentials, Wish
+from eco.agent.credentials import Credentials, Wish, copies
 from eco.core.model import Beat, Origin
 from eco.core.sight import Known, Unknown
 from eco.errors import ConfigError, Corrupt, Refused, Unavailable
@@ -581,6 +581,43 @@ async def test_no_authority_is_made_in_the_store_of_another_group(node: Node, st
 
     assert AUTHORITY not in store.objects
     await node.own.begin(("10.0.0.1",), lived=True, group="north")
+
+
+async def norths_store(tmp_path: Path) -> MemoryStore:
+    """With the authority of a cluster that lives in the group north."""
+    store = MemoryStore()
+    x = Node(tmp_path, "x", store)
+    await x.begin()
+    born = {"founders": (voter("x"),), "token": "t", "cluster_id": "1", "origin": Origin.NOTHING}
+    await x.registry.found(1, **born, evidence="", owner="north", nonce="n")  # type: ignore[arg-type]
+    return store
+
+
+@pytest.mark.parametrize("lived", [False, True])
+async def test_the_authority_of_another_group_is_not_carried_into_the_right_store(
+    tmp_path: Path, *, lived: bool
+) -> None:
+    """Each of the two clusters would believe the other's certificates, and call its nodes root."""
+    astray = Node(tmp_path, "a", await norths_store(tmp_path))
+    await astray.own.begin(("10.0.0.1",), lived=lived, group="south")
+    (theirs,) = astray.own.authorities
+
+    corrected = Node(tmp_path, "a", MemoryStore())
+    await corrected.own.begin(("10.0.0.1",), lived=lived, group="south")
+
+    (mine,) = await corrected.registry.authorities()
+    assert mine.print != theirs.print
+    assert (corrected.own.about.print, corrected.own.trusted.read_text()) == (mine.print, mine.certificate)
+
+
+async def test_an_heir_keeps_the_authority_once_its_data_is_of_that_store(tmp_path: Path) -> None:
+    heir = Node(tmp_path, "a", await norths_store(tmp_path))
+    await heir.own.begin(("10.0.0.1",), lived=False, group="south")
+    assert (copies(heir.home / "tls"), heir.own.trusted.exists()) == ((), True)
+
+    await heir.own.compare()
+
+    assert copies(heir.home / "tls") == await heir.registry.authorities()
 
 
 async def test_the_first_authority_may_come_while_a_newcomer_asks_who_has_one(tmp_path: Path) -> None:
