@@ -23,12 +23,15 @@ if TYPE_CHECKING:
 
     from eco.agent.credentials import Credentials
     from eco.config.model import EtcdConfig, TransportSecurity
+    from eco.etcd.install import Version
 
 log = logging.getLogger(__name__)
 
 PACE = 60.0
 """Seconds between two looks at the files."""
 DAY = 86400.0
+DER_ONLY = (3, 6)
+"""The etcd from which on a list of revoked certificates is not read in PEM (transport/listener_tls.go, checkCRL)."""
 
 
 def brought(etcd: EtcdConfig) -> dict[str, Path]:
@@ -44,14 +47,16 @@ def brought(etcd: EtcdConfig) -> dict[str, Path]:
 
 
 class Check(NamedTuple):
-    """A certificate with which this node calls etcd, the list that etcd holds it against, and the flag for that."""
+    """A certificate with which this node calls etcd, the list that etcd holds it against, and the flag for that.
+    `takes_pem`: this etcd reads a list in that form, too."""
 
     certificate: Path
     revocations: Path
     flag: str
+    takes_pem: bool
 
 
-def checks(etcd: EtcdConfig) -> tuple[Check, ...]:
+def checks(etcd: EtcdConfig, version: Version) -> tuple[Check, ...]:
     """Those that the configuration asks for. The other members are taken to have the same list as mine. Without an
     authority to trust etcd asks no caller for a certificate, and reads no list."""
     clients, peers = etcd.as_client, etcd.peer_transport_security
@@ -59,7 +64,8 @@ def checks(etcd: EtcdConfig) -> tuple[Check, ...]:
         "client-crl-file": clients.trusted_ca_file and clients.cert_file,
         "peer-crl-file": peers.trusted_ca_file and (etcd.file("peer-client-cert-file") or peers.cert_file),
     }
-    return tuple(Check(mine, crl, flag) for flag, mine in calling.items() if mine and (crl := etcd.file(flag)))
+    pem = version < DER_ONLY
+    return tuple(Check(mine, crl, flag, pem) for flag, mine in calling.items() if mine and (crl := etcd.file(flag)))
 
 
 class Certificates:
@@ -163,13 +169,17 @@ def _revoked(check: Check) -> str:
 
     where, futile = f"{check.revocations} ({check.flag})", "no recovery mends that"
     try:
-        if not issuing.is_revoked(check.certificate.read_bytes(), check.revocations.read_bytes()):
-            return ""
+        revocations = check.revocations.read_bytes()
+        is_revoked = issuing.is_revoked(check.certificate.read_bytes(), revocations)
     except (OSError, Corrupt) as fault:
         why = fault.strerror if isinstance(fault, OSError) else fault
         return f"{where} cannot be read ({why}), so etcd refuses every new caller: put the list there; {futile}"
+    if issuing.is_pem(revocations) and not check.takes_pem:
+        way_out = f"convert it (openssl crl -outform DER); {futile}"
+        return f"{where} is in PEM, which etcd reads only before 3.6, so it refuses every new caller: {way_out}"
     refusal = "so etcd refuses whoever calls with it, and may serve others"
-    return f"the certificate in {check.certificate} is revoked in {where}, {refusal}: replace it; {futile}"
+    revoked = f"the certificate in {check.certificate} is revoked in {where}, {refusal}: replace it; {futile}"
+    return revoked if is_revoked else ""
 
 
 def _ending(certificate: Certificate, now: float) -> str:

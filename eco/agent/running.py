@@ -138,9 +138,8 @@ class Agent:
             progress=self._show_progress,
         )
         self._upkeep = Chores(self._world, config.maintenance, LocalGauges(self._world, config), self._loop.has_news)
-        self._certificates = Certificates(
-            self._world.credentials, brought(config.etcd), self._address, checks(config.etcd)
-        )
+        checked = checks(config.etcd, self._world.binaries.version)
+        self._certificates = Certificates(self._world.credentials, brought(config.etcd), self._address, checked)
         self._notices = Notices(
             config.notify.webhook_file,
             self._data.path / "eco" / "notices.json",

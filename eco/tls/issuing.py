@@ -229,12 +229,17 @@ def unfit(pem: bytes, address: str, trusted: bytes = b"") -> str:
     return ""
 
 
+def is_pem(content: bytes) -> bool:
+    """Whether a file is in that form, and not in DER."""
+    return b"-----BEGIN" in content
+
+
 def is_revoked(pem: bytes, revocations: bytes) -> bool:
     """Whether a list in DER or PEM names any certificate of a PEM file. By serial number alone, whoever signed either,
     as etcd has it (transport/listener_tls.go, checkCRL). Raises `Corrupt`."""
     try:
         shown = {each.serial_number for each in x509.load_pem_x509_certificates(pem)}
-        load = x509.load_pem_x509_crl if b"-----BEGIN" in revocations else x509.load_der_x509_crl
+        load = x509.load_pem_x509_crl if is_pem(revocations) else x509.load_der_x509_crl
         return any(each.serial_number in shown for each in load(revocations))
     except (ValueError, x509.InvalidVersion) as fault:
         raise Corrupt("it is no list of revoked certificates") from fault

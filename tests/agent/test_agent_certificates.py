@@ -10,6 +10,7 @@ import pytest
 
 from eco.agent.certificates import Certificates, brought, checks
 from eco.config.model import ClientTransportSecurity, EtcdConfig, PeerTransportSecurity
+from eco.etcd.install import Version
 from tests.papers import Papers
 
 if TYPE_CHECKING:
@@ -115,7 +116,7 @@ def test_a_revoked_certificate_to_call_with_is_said_until_it_is_replaced(
         peer_transport_security=PeerTransportSecurity(cert_file=tmp_path / "member.pem", trusted_ca_file=ca),
         extra_flags=flags,
     )
-    watch = Certificates(None, brought(etcd), checked=checks(etcd))
+    watch = Certificates(None, brought(etcd), checked=checks(etcd, Version(3, 5, 33)))
 
     def said() -> str:
         watch.look()
@@ -140,7 +141,7 @@ def test_no_list_counts_where_etcd_asks_for_no_certificate(tmp_path: Path) -> No
         extra_flags={"client-crl-file": "revoked.crl", "peer-crl-file": "revoked.crl"},
     )
 
-    assert checks(etcd) == ()
+    assert checks(etcd, Version(3, 6, 14)) == ()
 
 
 def test_a_file_that_is_torn_or_gone_is_said_and_the_last_one_that_was_read_stays_known(tmp_path: Path) -> None:
