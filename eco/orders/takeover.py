@@ -47,6 +47,10 @@ def wished(o: Observation) -> Takeover:
     if others := sorted(r.name for r in view.reports.values() if _holds_another(view, r)):
         way_out = "correct eco.snapshot and eco.cluster; or, to give that data up, move it away first"
         raise Refused(f"the data of {listed(others)} is of another cluster than this store's: {way_out}")
+    if blind := sorted(r.name for r in view.reports.values() if not r.incarnation):
+        why = f"{blind[0]}: {view.reports[blind[0]].because}"
+        way_out = "mend that; or, if you know that it is not another cluster's, stop eco there"
+        raise Refused(f"{listed(blind)} cannot tell whose data it holds ({why}): {way_out}")
     return Takeover(former, heir)
 
 

@@ -13,6 +13,7 @@ from eco.errors import Refused, Unavailable
 from eco.orders import facts, takeover
 from eco.registry import Registry
 from eco.sim.agent import CLUSTER
+from eco.sim.faults import EIO
 from eco.sim.ports import StageArchive
 from eco.sim.stage import Provider, healthy
 from eco.sim.store import StageStore
@@ -95,6 +96,25 @@ def test_a_store_that_is_away_for_a_part_of_the_watch_is_not_taken() -> None:
         assert deeds(stage) == []
 
     told("abc", story)
+
+
+def test_no_store_is_taken_while_a_node_of_the_heir_cannot_tell_whose_data_it_holds() -> None:
+    async def story(stage: Stage) -> None:
+        destroy(stage, "abc")
+        heir, blind = await another_group(stage), stage.machines["y"]
+        blind.volume.trouble = EIO
+        await stage.for_seconds(30)
+
+        with pytest.raises(Refused, match="y cannot tell whose data"):
+            await take_over(heir)
+        assert deeds(stage) == []
+
+        blind.volume.mend()
+        await stage.for_seconds(30)
+        await take_over(heir)
+        assert len(deeds(stage)) == 1
+
+    told("abc", story, loses=True)
 
 
 def test_a_cluster_that_has_only_another_name_takes_its_store_while_it_serves() -> None:
