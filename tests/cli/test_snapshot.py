@@ -469,14 +469,13 @@ async def test_an_empty_directory_is_filled_and_not_replaced(eco: Eco, config: P
     assert (to / "member").stat().st_mode & 0o077 == 0
 
 
-@pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM, signal.SIGHUP])
-async def test_a_restore_that_is_told_to_end_leaves_nothing_behind(
-    config: Path, etcd_binaries: Binaries, number: signal.Signals
-) -> None:
-    """Neither the database in clear, nor the mark that keeps retention from its generation."""
-    tools, to, begun = config.parent / "bin", config.parent / "volume", config.parent / "begun"
+async def endless_restore(
+    config: Path, etcd_binaries: Binaries, to: Path, number: signal.Signals
+) -> asyncio.subprocess.Process:
+    """The command, once it has the database and waits for an etcdutl that never ends. It heeds that signal."""
+    tools, begun = config.parent / "bin", config.parent / "begun"
     tools.mkdir()
-    to.mkdir()
+    await asyncio.to_thread(to.mkdir)
     (tools / "etcd").symlink_to(etcd_binaries.etcd)
     endless = f'[ "$1" = version ] && exec {etcd_binaries.etcdutl} "$@"; touch {begun}; exec tail -f /dev/null'
     (tools / "etcdutl").write_text(f"#!/bin/sh\n{endless}\n")
@@ -487,8 +486,18 @@ async def test_a_restore_that_is_told_to_end_leaves_nothing_behind(
     # The tests may run in the background, or under nohup. Not by `preexec_fn`: a fork beside gRPC's threads may hang.
     heeding = f"import os, signal, sys; signal.signal({number:d}, signal.SIG_DFL); os.execv(sys.argv[1], sys.argv[1:])"
     eco = Path(sys.executable).with_name("eco")
-    restore = await asyncio.create_subprocess_exec(sys.executable, "-c", heeding, eco, *command)
+    restore = await asyncio.create_subprocess_exec(sys.executable, "-c", heeding, eco, *command, process_group=0)
     await until(partial(asyncio.to_thread, begun.exists), 60, "the restore has begun")
+    return restore
+
+
+@pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM, signal.SIGHUP])
+async def test_a_restore_that_is_told_to_end_leaves_nothing_behind(
+    config: Path, etcd_binaries: Binaries, number: signal.Signals
+) -> None:
+    """Neither the database in clear, nor the mark that keeps retention from its generation."""
+    to = config.parent / "volume"
+    restore = await endless_restore(config, etcd_binaries, to, number)
 
     restore.send_signal(number)
 
@@ -497,9 +506,30 @@ async def test_a_restore_that_is_told_to_end_leaves_nothing_behind(
     assert not (await Archive(FileStore(config.parent / "store"), "test").look()).reading
 
 
-@pytest.mark.parametrize("left", [".eco-restore.killed", "lost+found"])
-async def test_what_a_killed_restore_or_mkfs_has_left_is_not_in_the_way(eco: Eco, config: Path, left: str) -> None:
+async def test_what_a_killed_restore_has_left_goes_with_the_next_and_not_before_its_end(
+    eco: Eco, config: Path, etcd_binaries: Binaries
+) -> None:
+    """It holds the database in clear, and the room that the next one needs."""
     to = config.parent / "volume"
+    restore = await endless_restore(config, etcd_binaries, to, signal.SIGTERM)
+    (draft,) = to.iterdir()
+    try:
+        beside = await eco("snapshot", "restore", "--newest", "--raw", to / "db", "--config", config)
+        assert (beside.exit_code, any(draft.iterdir())) == (0, True)
+        (to / "db").unlink()
+    finally:
+        os.killpg(restore.pid, signal.SIGKILL)
+        await restore.wait()
+    assert any(draft.iterdir())
+
+    result = await eco("snapshot", "restore", "--newest", "--to", to, "--config", config)
+
+    assert result.exit_code == 0, result.stderr
+    assert [path.name for path in to.iterdir()] == ["member"]
+
+
+async def test_what_mkfs_has_left_is_not_in_the_way(eco: Eco, config: Path) -> None:
+    to, left = config.parent / "volume", "lost+found"
     (to / left).mkdir(parents=True)
 
     result = await eco("snapshot", "restore", "--newest", "--to", to, "--config", config)

@@ -7,9 +7,12 @@ it may be a mount point, or all that its owner can write to.
 
 from __future__ import annotations
 
+import fcntl
+import os
 import shlex
+import shutil
 import tempfile
-from contextlib import contextmanager
+from contextlib import ExitStack, contextmanager, suppress
 from pathlib import Path
 from typing import TYPE_CHECKING
 from urllib.parse import urlsplit
@@ -36,6 +39,8 @@ PEER_URL = "http://localhost:2380"
 """etcd's own default, as `default` is of its name: then `etcd --data-dir DIR` is enough to start it."""
 DRAFT = ".eco-restore."
 """How the hidden directory's name begins. One that a killed restore has left is in nobody's way."""
+LOCK = "lock"
+"""The file in it that is locked for as long as its restore lives."""
 
 
 def is_url(text: str) -> bool:
@@ -146,6 +151,22 @@ def _draft(within: Path) -> Iterator[Path]:
     """A private directory in this one, which ends with the block."""
     with explained(within):
         within.mkdir(parents=True, exist_ok=True)
+        for left in within.glob(f"{DRAFT}*"):
+            _sweep(left)
         scratch = tempfile.TemporaryDirectory(prefix=DRAFT, dir=within)
-    with scratch as work:
+    with scratch as work, ExitStack() as held:
+        with suppress(OSError):  # without locks nobody can tell, and nothing is swept
+            lock = held.enter_context(Path(work, f"{LOCK}.new").open("wb"))
+            fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
+            Path(lock.name).rename(Path(work, LOCK))  # nobody finds it before it is held
         yield Path(work)
+
+
+def _sweep(draft: Path) -> None:
+    """Remove it, if its restore was mine and was killed: it holds a database in clear, and the room for one."""
+    with suppress(OSError):
+        if draft.lstat().st_uid != os.geteuid():
+            return
+        with (draft / LOCK).open("r+b") as lock:
+            fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
+        shutil.rmtree(draft)
