@@ -13,12 +13,13 @@ from typing import TYPE_CHECKING, Any, assert_never
 from msgspec import Struct
 from msgspec.structs import replace
 
-from eco.core import claims, reseeding, seeding, survivors
+from eco.core import claims, seeding, survivors
 from eco.core.decision import Cautions, Memory, Situation
 from eco.core.model import MEMBER, SKIPPED, ArchiveView, Charter, DataSet, Holding, Origin, Report, Snapshot, Verdict
 from eco.core.seeding import listed
 from eco.core.sight import Known, Sight, Unknown
 from eco.core.view import LOST, Evidence, View, former_member
+from eco.orders.losses import ONLY_BACKUPS, barred, begins_empty, loss
 
 if TYPE_CHECKING:
     from eco.core.model import Observation, Order, Voter
@@ -108,7 +109,7 @@ def prospect(o: Observation, policy: Policy, order: Order | None = None) -> Pros
         breach=breach,
         obstacle="" if adopted else obstacle,
         source=adopted or _source(ordered, source),
-        loss="all that only the backups in the store hold would be lost" if adopted else _loss(ordered, source),
+        loss=ONLY_BACKUPS if adopted else loss(ordered, source, _remembered(ordered)),
         remedies=_remedies(ordered, source) if obstacle or not breach else (),
         orders=ordered.orders,
         replaced=_replaced(ordered),
@@ -124,7 +125,7 @@ def _adopted(view: View) -> str:
 
 def _obstacle(view: View, source: DataSet | Snapshot | None, policy: Policy) -> str:
     """What keeps the next generation from being founded: from what is left; or born, where nothing ever was, or is."""
-    if view.charter is None or (_begins_empty(view, source) and not survivors.ruins(view)):
+    if view.charter is None or (begins_empty(view, source) and not survivors.ruins(view)):
         return survivors.unusable(view, survivors.ordered(view)) or claims.obstacle_to_revival(view, PATIENT, policy)
     obstacle = claims.obstacle_to_claim(view, _remembered(view), policy)
     if obstacle or source is None:
@@ -137,11 +138,6 @@ def _obstacle(view: View, source: DataSet | Snapshot | None, policy: Policy) -> 
     holder = view.reports.get(source.holder) if isinstance(source, DataSet) else None
     trouble = holder and (holder.because if holder.situation == Situation.ALIEN.value else holder.unable)
     return f"{holder.name} holds the best data, and has trouble: {trouble}" if holder and trouble else ""
-
-
-def _begins_empty(view: View, source: DataSet | Snapshot | None) -> bool:
-    """Whether that is allowed, and nothing else is known to be left."""
-    return source is None and view.may_begin_empty and (view.charter is None or isinstance(view.o.archive, Known))
 
 
 def _remembered(view: View) -> Memory:
@@ -255,19 +251,11 @@ def _node(view: View, name: str, sight: Sight[Report]) -> Node:
         situation=said.situation,
         because=said.because,
         generation=said.generation,
-        holding=_barred(view, said) or said.holding.value,
+        holding=barred(view, said) or said.holding.value,
         last_term=0 if runs else said.last_term,
         last_index=0 if runs else said.last_index,
         frozen=said.frozen,
     )
-
-
-def _barred(view: View, said: Report) -> str:
-    """Why data that counts as damaged is not started, however sound; "" where it may well be damaged. An agent of an
-    earlier version does not tell, and a removal is on record."""
-    if said.holding is not Holding.DAMAGED or said.shortened:
-        return ""
-    return "removed" if view.replaced(said.member_id) else said.barred
 
 
 def _voter(view: View, voter: Voter) -> VoterLine:
@@ -315,74 +303,6 @@ def _without(view: View, snapshot: Snapshot) -> View:
     return View(replace(view.o, archive=Known(replace(archive, snapshots=others))))
 
 
-def _loss(view: View, source: DataSet | Snapshot | None) -> str:
-    """What a recovery from there may lose."""
-    if isinstance(source, Snapshot):
-        return _behind(view, source)
-    lived = view.charter is not None or view.asides or (view.registry is not None and view.registry.sighted)
-    if lived and _begins_empty(view, source):
-        return "everything that the cluster held would be lost: it would begin empty"
-    if source is None or view.charter is None:
-        return ""
-    if since := survivors.since_birth(view, source):
-        return f"{since} would be lost: this data is from before, and may lack writes of its own time, too"
-    if later := survivors.vanished(view):
-        return f"all that generation {later} has written would be lost: nothing is left of it"
-    if survivors.is_forced(view, source):
-        theirs = f"all that the others took and the forced data of {source.holder} lacks"
-        return f"{theirs} would be lost, also where a log or a snapshot still holds it"
-    if survivors.complete(view, _remembered(view)):
-        acknowledged = f"nothing that generation {view.charter.number} has acknowledged"
-        return f"{acknowledged} would be lost: the logs that are left include every quorum's"
-    lost = sorted({view.called(v) for voters in view.voter_sets for v in voters if not survivors.readable(view, v)})
-    if source.damage:
-        others = [name for name in lost if name != source.holder]
-        theirs = f"writes that only {listed(others)} held may be lost; " if others else ""
-        return f"{theirs}{_doubt(view, source)}"
-    if survivors.lossless(view) or not lost:
-        return "more was committed than the logs that are left hold: the writes behind their end may be lost"
-    return f"writes that only {listed(lost)} held may be lost; the others are kept down to the last entry"
-
-
-def _behind(view: View, source: Snapshot) -> str:
-    """What a recovery from a snapshot loses."""
-    if survivors.is_foreign(source, view.registry):
-        return "everything that this cluster held would be lost: that snapshot is of another"
-    other = survivors.fork(view, source)
-    more = f", and {other.lacked}" if other else _known_end(view, source)
-    if since := survivors.since_birth(view, source):
-        more += f", and {since}"
-    return f"every write after its revision {source.revision} would be lost{more}{_opened(view, source)}"
-
-
-def _doubt(view: View, source: DataSet) -> str:
-    """Why data that counts as damaged is not promised to its last entry."""
-    barred = _barred(view, view.reports[source.holder]) if source.place == MEMBER else ""
-    if barred == "removed":
-        return f"{source.holder} was removed from the cluster: what its log gives shows in the recovery"
-    if barred:
-        return f"the data of {source.holder} was {barred}: what its log gives shows in the recovery"
-    return f"the data of {source.holder} is damaged: how much of it is lost shows only in the recovery"
-
-
-def _known_end(view: View, source: Snapshot) -> str:
-    """How much that is. A snapshot may be newer than the cluster's last sign of life, which needs the store."""
-    seconds, registry = reseeding.age(view, source), view.registry
-    if seconds is None or registry is None:
-        return ""
-    heard = f"; the cluster was last heard of at revision {registry.alive.revision}, {registry.alive.at}"
-    bound = reseeding.at_most(seconds)
-    return bound + heard if registry.alive.revision > source.revision else bound
-
-
-def _opened(view: View, source: Snapshot) -> str:
-    """The clause that warns of a snapshot from before authentication. The original's backups do not tell."""
-    archive = survivors.archive_of(view)
-    is_on = archive is not None and any(newest.authentication for newest in archive.snapshots[-1:])
-    warning = "; authentication is off in it: etcd would serve everybody, until `init-acl` or you turn it on"
-    return warning if is_on and not source.authentication and not source.original else ""
-
-
 def _remedies(view: View, source: DataSet | Snapshot | None) -> tuple[str, ...]:
     """Which flags would help, each with the claim that it makes."""
     if view.foreign and view.registry is not None:
@@ -398,7 +318,8 @@ def _remedies(view: View, source: DataSet | Snapshot | None) -> tuple[str, ...]:
     unknown = {v.name for voters in view.voter_sets for v in voters if view.evidence(v) is Evidence.UNKNOWN}
     told = [f"--lost {name}: if you know that {_claimed(view, name)}" for name in sorted(unknown)]
     empty = "--accept-data-loss: to begin an empty cluster in its place"
-    return tuple(told) if told or source is not None or survivors.archive_of(view) is None else (empty,)
+    is_bereft = source is None and survivors.archive_of(view) is not None
+    return (empty,) if is_bereft and not told and not view.may_begin_empty else tuple(told)
 
 
 def _claimed(view: View, name: str) -> str:

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 from msgspec.structs import replace
+from rich.console import Console
 
 from eco.cli.recover import picture
 from eco.cli.recover.command import consider
@@ -219,6 +220,26 @@ def test_no_empty_cluster_is_foretold_beside_data_that_cannot_be_read() -> None:
     seen, _ = considered(look((SNAPSHOT,), gone=("b", "c"), a=ruined), accept=True)
 
     assert seen.source.endswith("and nothing would take its place")
+
+
+@pytest.mark.parametrize("accept", [False, True])
+def test_the_flag_for_an_empty_cluster_is_not_told_to_who_has_given_it(*, accept: bool) -> None:
+    ruined = report("a", holding=Holding.DAMAGED, last_term=0, last_index=0)
+
+    seen, _ = considered(look(gone=("b", "c"), a=ruined), accept=accept)
+
+    assert "to give up the unreadable data of a" in seen.obstacle
+    assert [remedy.partition(":")[0] for remedy in seen.remedies] == ([] if accept else ["--accept-data-loss"])
+
+
+def test_what_a_node_says_is_shown_once() -> None:
+    wiped = report("b", holding=Holding.EMPTY, incarnation="new", generation=0, last_term=0, last_index=0)
+    out = Console(width=200, record=True)
+
+    picture.show(considered(look(a=report("a"), b=wiped))[0], out)
+
+    shown = out.export_text()
+    assert (shown.count("b waits"), "b  wiped\n" in shown) == (1, True)
 
 
 def test_the_log_of_a_paused_node_is_among_what_is_left() -> None:

@@ -2054,7 +2054,7 @@ FOUND = (
     ),
     mutant(
         "found: damaged data is promised whole",
-        "eco/orders/prospect.py",
+        "eco/orders/losses.py",
         "if source.damage:",
         "if False:",
         "tests/cli/test_recover_prospect.py::test_damaged_data_is_not_promised_to_its_last_entry",
@@ -2320,7 +2320,7 @@ FOUND = (
     ),
     mutant(
         "found: an empty cluster after data that was seen is shown as no loss",
-        "eco/orders/prospect.py",
+        "eco/orders/losses.py",
         " or (view.registry is not None and view.registry.sighted)",
         "",
         "tests/cli/test_recover_prospect.py::test_an_empty_cluster_after_data_that_was_only_seen_is_shown_as_a_loss",

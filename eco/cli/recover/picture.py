@@ -34,7 +34,7 @@ def show(seen: Prospect, out: Console) -> None:
     for rank, voters in enumerate(seen.voter_sets, start=1):
         put(out, Text(_set_title(rank, len(seen.voter_sets)), style="bold"))
         for voter in voters:
-            put(out, _voter(voter, seen.replaced), INDENT)
+            put(out, _voter(voter, seen), INDENT)
     out.print()
     for line in conclusions(seen):
         put(out, Text(printable(line)))
@@ -160,10 +160,12 @@ def _set_title(rank: int, count: int) -> str:
     return "Voters" if count == 1 else f"Voters, set {rank} of the {count} that may be in force"
 
 
-def _voter(voter: VoterLine, replaced: tuple[str, ...]) -> Text:
+def _voter(voter: VoterLine, seen: Prospect) -> Text:
+    """Without what the table of the nodes says already."""
     style = "red" if voter.lost else "yellow" if voter.why else "green"
-    why = f": {voter.why}" if voter.why else ""
-    (name,) = _called([voter.name], replaced)
+    is_said = any((node.name, node.because) == (voter.name, voter.why) for node in seen.nodes)
+    why = f": {voter.why}" if voter.why and not is_said else ""
+    (name,) = _called([voter.name], seen.replaced)
     return Text(printable(f"{name}  {voter.evidence}{why}"), style=style)
 
 
