@@ -211,7 +211,8 @@ class Credentials:
         self._now: _InUse | None = None
         self._ours = False
         self._unborn = False
-        self._astray = False
+        self._uncopied: frozenset[str] = frozenset()
+        """The prints of the authorities that I use, and that may be another group's."""
         self._compared = -COMPARED
         self._newest = 0
         self._oldest = 0
@@ -349,8 +350,9 @@ class Credentials:
             if mine:
                 return mine
             raise
-        self._astray = not set(held) <= set(mine) and await self._may_be_foreign()
-        return self._keep(counting(held, self._wall()))
+        counts = counting(held, self._wall())
+        new = frozenset(each.print for each in counts) - {each.print for each in mine}
+        return self._keep(counts, new if new and await self._may_be_foreign() else frozenset())
 
     async def _may_be_foreign(self) -> bool:
         """Whether the store is another group's, or does not tell. Its authority is used all the same, for an heir has
@@ -431,6 +433,11 @@ class Credentials:
         under the same number, and as `renew`."""
         held = {each.number: each for each in await self._vault.authorities()}
         for mine in self._authorities:
+            if mine.print in self._uncopied and mine.number not in held:
+                raise Refused(
+                    f"authority {mine.number} was found in a store that may have been another group's, and is not given"
+                    " to this one: if the store was corrected, stop eco on every node, then start it again"
+                )
             theirs = held.get(mine.number) or await self._vault.install(mine)
             if theirs.print != mine.print:
                 raise Refused(
@@ -445,8 +452,7 @@ class Credentials:
         counts = counting(held.values(), self._wall())
         known |= {each.number: each for each in held.values() if each.number > max(known) or each in counts}
         authorities = tuple(known[number] for number in sorted(known))
-        uncopied, self._astray = self._astray, False
-        if uncopied or authorities != self._authorities:
+        if self._uncopied or authorities != self._authorities:
             await self._follow(authorities)
 
     async def _follow(self, authorities: tuple[Authority, ...]) -> None:
@@ -471,7 +477,7 @@ class Credentials:
         """Go on without the authorities whose time is over: what they signed is refused."""
         for each in set(self._authorities) - set(kept := counting(self._authorities, self._wall())):
             log.info("Authority %d counts no more.", each.number, extra={"event": "tls.dropped"})
-        self._authorities = self._keep(kept)
+        self._authorities = self._keep(kept, self._uncopied)
         self._use(self._current.leaf)
 
     def _is_due(self) -> bool:
@@ -482,9 +488,12 @@ class Credentials:
 
     # ------------------------------------------------------------ on the disk
 
-    def _keep(self, authorities: tuple[Authority, ...]) -> tuple[Authority, ...]:
-        """Copies of these, and of no others: what counted yesterday does not count again after a restart."""
-        copied = () if self._astray else authorities
+    def _keep(
+        self, authorities: tuple[Authority, ...], uncopied: frozenset[str] = frozenset()
+    ) -> tuple[Authority, ...]:
+        """Copies of these, and of no others: what counted yesterday does not count again after a restart. Of those
+        whose prints are `uncopied`, the certificate alone."""
+        copied = (each for each in authorities if each.print not in uncopied)
         files = {self._home / f"authority-{each.number}.json": dump(each) for each in copied}
         files |= {self.file_of(each): each.certificate.encode() for each in authorities}
         for path, content in files.items():
@@ -492,6 +501,7 @@ class Credentials:
         with explained(self._home):
             for path in {*self._home.glob("authority-*.json"), *self._home.glob("ca-*.crt")} - set(files):
                 path.unlink(missing_ok=True)
+        self._uncopied = uncopied
         return authorities
 
     def _kept(self) -> leaf.Leaf | None:

@@ -615,9 +615,38 @@ async def test_an_heir_keeps_the_authority_once_its_data_is_of_that_store(tmp_pa
     await heir.own.begin(("10.0.0.1",), lived=False, group="south")
     assert (copies(heir.home / "tls"), heir.own.trusted.exists()) == ((), True)
 
+    (obstacle := heir.home / "tls" / "authority-1.json").mkdir()
+    with pytest.raises(Unavailable):
+        await heir.own.compare()
+    obstacle.rmdir()
     await heir.own.compare()
 
     assert copies(heir.home / "tls") == await heir.registry.authorities()
+
+
+async def test_nor_is_it_given_to_a_store_that_was_put_right_under_the_agent(tmp_path: Path) -> None:
+    store = await norths_store(tmp_path)
+    astray = Node(tmp_path, "a", store)
+    await astray.own.begin(("10.0.0.1",), lived=False, group="south")
+    store.objects.clear()
+
+    with pytest.raises(Refused, match="stop eco on every node"):
+        await astray.own.compare()
+
+    assert AUTHORITY not in store.objects
+
+
+async def test_a_node_of_a_renamed_group_keeps_the_copy_that_it_has(tmp_path: Path) -> None:
+    node = Node(tmp_path, "x", await norths_store(tmp_path))
+    await node.begin()
+    second = await follow(node)
+    node.clock.now += DAY
+    await node.begun_anew().begin(("10.0.0.1",), lived=False, group="north")
+    assert copies(node.home / "tls") == (second,)
+
+    await node.begun_anew().begin(("10.0.0.1",), lived=False, group="renamed")
+
+    assert copies(node.home / "tls") == (second,)
 
 
 async def test_the_first_authority_may_come_while_a_newcomer_asks_who_has_one(tmp_path: Path) -> None:

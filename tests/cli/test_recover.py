@@ -137,8 +137,15 @@ async def test_an_etcd_that_may_serve_unseen_is_said_before_anybody_orders_a_rec
     group[0].document = waiting("n1", holding="running")
     assert "may serve" not in " ".join((await eco("recover", "--config", config)).stderr.split())
     group[0].document = waiting("n1", holding="running", unanswered="Socket closed")
+    alone = " ".join((await eco("recover", "--config", config)).stderr.split())
+    assert "may serve" not in alone, "one of three has no quorum, and answers nothing after a restart"
+    group[1].document = waiting("n2", holding="running")
+    second = await serve(group[1].address.host, group[1].address.status_port, group[1])
 
-    warned = " ".join((await eco("recover", "--yes", "--dry-run", "--config", config)).stderr.split())
+    try:
+        warned = " ".join((await eco("recover", "--yes", "--dry-run", "--config", config)).stderr.split())
+    finally:
+        await second.close()
 
     assert "etcd runs on n1, and does not answer its own agent (n1: Socket closed): it may serve others" in warned
 

@@ -528,8 +528,9 @@ async def test_what_a_killed_restore_has_left_goes_with_the_next_and_not_before_
     assert [path.name for path in to.iterdir()] == ["member"]
 
 
-async def test_what_mkfs_has_left_is_not_in_the_way(eco: Eco, config: Path) -> None:
-    to, left = config.parent / "volume", "lost+found"
+@pytest.mark.parametrize("left", [".eco-restore.unlocked", "lost+found"])
+async def test_what_is_not_known_to_be_over_is_kept_and_not_in_the_way(eco: Eco, config: Path, left: str) -> None:
+    to = config.parent / "volume"
     (to / left).mkdir(parents=True)
 
     result = await eco("snapshot", "restore", "--newest", "--to", to, "--config", config)

@@ -19,9 +19,11 @@ from eco.cli.snapshot.store import archive, finished
 from eco.cli.survey import of
 from eco.cli.text import printable
 from eco.config import Config
-from eco.core.model import Observation, Order
+from eco.core.model import Holding, Observation, Order
 from eco.core.policy import Policy
+from eco.core.quorum import majority
 from eco.core.seeding import listed
+from eco.core.sight import Known
 from eco.core.view import View
 from eco.errors import Refused
 from eco.formats import plain
@@ -162,12 +164,23 @@ def _cautions(o: Observation, seen: Prospect, request: RecoverRequest | None, co
     if parted := sorted({name for r in view.reports.values() if r.parted for name in (r.name, *r.parted)}):
         twice = "an order counts in this machine's alone, and whoever has the other may found a second cluster"
         yield f"{listed(parted)} do not all have the same copy of the store: {twice}; give all nodes one store first"
-    if not seen.serving and (deaf := sorted(name for name, r in view.reports.items() if r.unanswered)):
+    if not seen.serving and (deaf := _deaf(view)):
         why = f"{deaf[0]}: {view.reports[deaf[0]].unanswered}"
         unseen = "it may serve others, and no recovery mends a certificate: read the alarms of `eco status` first"
         yield f"etcd runs on {listed(deaf)}, and does not answer its own agent ({why}): {unseen}"
     if request is not None:
         yield picture.caution(seen, ordering.as_order(request))
+
+
+def _deaf(view: View) -> list[str]:
+    """Whose agents are not answered by their etcd, where enough etcds run for a quorum. Without one, that is the way of
+    an etcd that was started again."""
+    running = {name for name, probe in view.o.probes.items() if probe == Known(True)}
+    running |= {name for name, r in view.reports.items() if r.holding is Holding.RUNNING}
+    too_few = [sum(v.name in running for v in voters) < majority(len(voters)) for voters in view.voter_sets]
+    if too_few and all(too_few):
+        return []
+    return sorted(name for name, r in view.reports.items() if r.situation and r.unanswered)
 
 
 def _take_back(wish: wishes.Wish, config: ConfigOption, output: Output, *, dry_run: bool) -> None:

@@ -163,7 +163,10 @@ def _draft(within: Path) -> Iterator[Path]:
 
 
 def _sweep(draft: Path) -> None:
-    """Remove it, if its restore was mine and was killed: it holds a database in clear, and the room for one."""
+    """Remove it, if its restore was mine and was killed: it holds a database in clear, and the room for one.
+
+    On a share whose locks are each host's own (`nolock`), a restore on another host counts as killed, and fails.
+    """
     with suppress(OSError):
         if draft.lstat().st_uid != os.geteuid():
             return
