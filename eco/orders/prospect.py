@@ -189,7 +189,16 @@ def blindness(o: Observation) -> str:
         "what this machine's disk holds": o.disk,
     }
     unknown = [f"{what} is not known: {sight.because}" for what, sight in needed.items() if isinstance(sight, Unknown)]
-    return "; ".join(unknown)
+    return "; ".join(unknown) or _out_of_reach(View(o))
+
+
+def _out_of_reach(view: View) -> str:
+    """A directory that is not there looks like a store that was emptied. Agents that have seen it know better."""
+    holders = sorted((r for r in _ours(view) if r.generation == newest_held(view) > 0), key=lambda r: r.name)
+    is_blank = view.registry is not None and not view.registry.registry_id and not view.registry.charters
+    if not is_blank or not holders or not all(r.unable for r in holders):
+        return ""
+    return f"the store looks empty from here, and {holders[0].name}, which holds data, has trouble: {holders[0].unable}"
 
 
 def frozen_view(o: Observation, *, resumed: bool = True) -> View:

@@ -5,6 +5,7 @@ import os
 import re
 import subprocess
 import sys
+import time
 from typing import TYPE_CHECKING
 
 import pytest
@@ -12,6 +13,7 @@ import pytest
 from eco.cli.dev import control, group, starting
 from eco.cli.dev.home import Home
 from eco.errors import EcoError
+from eco.tls import issuing
 from tests.support import wait_until
 
 if TYPE_CHECKING:
@@ -53,6 +55,20 @@ async def test_who_has_turned_tls_on_by_hand_is_told_how_to_get_a_certificate(ec
 
     assert "eco tls issue" not in before.stderr
     assert f"eco tls issue --user dev --role operator --out {home.papers} --config {config}" in after.stderr
+
+
+async def test_so_is_who_has_a_certificate_of_another_authority_than_the_nodes(eco: Eco, tmp_path: Path) -> None:
+    home = Home(tmp_path)
+    await asyncio.to_thread(starting.prepare, home, 1, "127.70.0.1", fresh=False, plain=False)
+    trusted = home.node("n1").data / "eco" / "tls" / "ca-1.crt"
+    trusted.parent.mkdir(parents=True)
+    trusted.write_text((home.papers / "ca.crt").read_text())
+    before = await eco("dev", "status", "--dir", tmp_path)
+    trusted.write_text(issuing.authority(1, "dev", by="n1", nonce="n", now=time.time()).certificate)
+
+    after = await eco("dev", "status", "--dir", tmp_path)
+
+    assert ("another authority" in before.stderr, "n1 has another authority" in after.stderr) == (False, True)
 
 
 def test_the_first_words_name_the_configuration_of_a_node_that_is_listed(tmp_path: Path) -> None:

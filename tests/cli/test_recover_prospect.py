@@ -461,6 +461,16 @@ def test_a_registry_that_was_emptied_is_not_taken_for_a_cluster_that_never_was()
     assert "is given back first" in considered(o, "b")[1]
 
 
+def test_a_store_that_the_agents_miss_is_not_taken_for_one_that_was_emptied() -> None:
+    gone = "the directory /store has vanished: mount it again, or bring it back"
+    o = replace(look(a=report("a", generation=3, unable=gone)), registry=Known(RegistryView()))
+
+    seen, refusal = considered(o)
+
+    (said,) = conclusions(seen)
+    assert (said.startswith("Nothing can be concluded"), gone in said, gone in refusal) == (True, True, True)
+
+
 def test_who_serves_beside_an_emptied_registry_needs_no_recovery() -> None:
     said = report("a", generation=3, serving=True, situation="SERVING", holding=Holding.RUNNING)
 

@@ -166,6 +166,7 @@ async def test_an_empty_store_is_said(eco: Eco, config: Path, command: tuple[str
 
     assert result.exit_code == 1
     assert "holds no snapshot that can be restored from" in result.stderr
+    assert f"may not be the right store: the directory {config.parent / 'store'} is not there" in result.stderr
 
 
 async def test_a_manifest_that_means_nothing_is_passed_over_and_said(eco: Eco, config: Path) -> None:

@@ -27,11 +27,16 @@ def agents(home: Home) -> tuple[Endpoint, ...]:
 
 
 def uncertified(home: Home) -> str:
-    """What to do where TLS was turned on in a cluster that was begun without; "" elsewhere."""
-    for node in () if home.papers.is_dir() else (home.node(each.name) for each in home.listing().instances):
-        with suppress(EcoError):  # its agent tells what is wrong with the file
-            if load(node.config, runs=False).etcd.own_tls:
-                issue = f"eco tls issue --user {ME} --role operator --out {home.papers} --config {node.config}"
+    """What to do where TLS was turned on in a cluster that was begun without, or where the nodes have another
+    authority than my certificate is of; "" elsewhere."""
+    for node in (home.node(each.name) for each in home.listing().instances):
+        with suppress(EcoError, OSError):  # its agent tells what is wrong with a file
+            issue = f"eco tls issue --user {ME} --role operator --out {home.papers} --config {node.config}"
+            if home.papers.is_dir():
+                theirs = [path.read_text() for path in (node.data / "eco" / "tls").glob("ca-*.crt")]
+                if theirs and not any(each in (home.papers / "ca.crt").read_text() for each in theirs):
+                    return f"{node.name} has another authority than the certificate of eco dev is of: {issue}"
+            elif load(node.config, runs=False).etcd.own_tls:
                 return f"{node.name} has auto-tls, and eco dev calls in clear text until it has a certificate: {issue}"
     return ""
 

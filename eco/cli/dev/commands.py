@@ -233,9 +233,11 @@ def etcdctl(context: typer.Context) -> None:
     home = _home(context, None)
     try:
         binary = ensure_etcd().etcdctl
-        told = etcdctl_options(home)
+        told, advice = etcdctl_options(home), uncertified(home)
     except EcoError as fault:
         fail(str(fault))
+    if advice:
+        warn(advice)
     if binary is None:
         fail("there is no etcdctl beside the etcd that runs; `eco etcd install` brings both")
     given = {argument.partition("=")[0] for argument in context.args}  # etcdctl adds endpoints up

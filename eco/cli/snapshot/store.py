@@ -7,6 +7,7 @@ import logging
 from contextlib import asynccontextmanager
 from typing import TYPE_CHECKING, TypeVar
 
+from eco.cli.checking import doubted
 from eco.cli.console import fail, warn
 from eco.cli.text import printable
 from eco.errors import EcoError
@@ -32,6 +33,14 @@ async def archive(config: Config) -> AsyncIterator[Archive]:
         yield Archive(config.store, config.cluster, KeyFiles.configured(config.snapshot.encryption))
     finally:
         await config.store.close()
+
+
+async def listed(opened: Archive, config: Config) -> ArchiveView:
+    """What it holds. Who finds nothing is told where that may be for a share that is not mounted."""
+    view = await opened.look()
+    if not (view.snapshots or view.condemned or view.unread) and (doubt := await doubted(config.store)):
+        warn(f"eco: this may not be the right store: {printable(doubt)}")
+    return view
 
 
 async def ours(view: ArchiveView, config: Config) -> ArchiveView:
