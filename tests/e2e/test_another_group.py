@@ -8,32 +8,45 @@ from typing import TYPE_CHECKING
 
 import pytest
 
+from eco.agent.credentials import copies
 from eco.config import load
 from eco.registry import Registry
 from tests.e2e.patience import eventually
 from tests.e2e.recovery import QUICK, destroy, revive
+from tests.e2e.test_made_certificates import SecureFleet
 from tests.e2e.test_operators_word import WAITS, lost, orders, recover
 
 if TYPE_CHECKING:
     from collections.abc import Callable
+    from pathlib import Path
 
     from tests.e2e.harness import Fleet
 
 pytestmark = [pytest.mark.long, pytest.mark.timeout(900)]
 
 
+class Heirs(SecureFleet):
+    """No certificate is made from another group's store: whoever asks them has one of the first fleet's."""
+
+    def issue(self, user: str, role: str, out: Path) -> None:
+        del user, role
+        shutil.copytree(self.directory.with_name("fleet0") / "papers", out)
+
+
 def test_another_group_gets_the_store_once_its_cluster_has_ended_and_not_before(
     new_fleet: Callable[..., Fleet],
 ) -> None:
-    old = new_fleet(extra={**QUICK, "asg": {"identity": "north"}})
+    old = new_fleet(extra={**QUICK, "asg": {"identity": "north"}}, kind=SecureFleet)
     old.start()
     old.healthy(60)
     old.leader().etcd.put("kept", "by the snapshot")
     old.leader().ask("snapshot")
     store = {"provider": "file", "dir": str(old.store)}
-    new = new_fleet("xyz", extra={**QUICK, "asg": {"identity": "south"}, "snapshot": store})
+    new = new_fleet("xyz", extra={**QUICK, "asg": {"identity": "south"}, "snapshot": store}, kind=Heirs)
     new.start()
     assert "eco recover --take-over" in new["x"].shows("ALIEN", WAITS)
+    homes = [node.data / "eco" / "tls" for node in new.nodes.values()]
+    assert not any(map(copies, homes)), "the authority is another group's"
 
     early = recover(new["x"], "--take-over", "--yes")
     assert (early.returncode, "of north has just given a sign of life" in early.stderr) == (1, True), early.stderr
@@ -47,6 +60,7 @@ def test_another_group_gets_the_store_once_its_cluster_has_ended_and_not_before(
     new.store = old.store
     new.healthy(90)
     assert len(new["z"].etcd.everything("kept")) == 1
+    eventually(lambda: all(map(copies, homes)), 30, "every heir keeps the authority")
 
 
 def test_an_heir_on_copies_of_the_disks_keeps_its_writes_when_the_former_owner_turns_up(
