@@ -156,13 +156,19 @@ def forgotten(view: View) -> str:
     newest = newest_held(view)
     if view.registry is None or newest <= (view.charter.number if view.charter else 0):
         return ""
-    holders = sorted(r.name for r in _ours(view) if r.generation == newest)
+    holders = [r.name for r in _newest_holders(view)]
     return f"the registry has lost the charter of generation {newest}, of which {listed(holders)} holds data"
 
 
 def newest_held(view: View) -> int:
     """The newest generation of which a node of this cluster holds data."""
     return max((r.generation for r in _ours(view)), default=0)
+
+
+def _newest_holders(view: View) -> list[Report]:
+    """The reports of who holds data of that one, by name."""
+    newest = newest_held(view)
+    return sorted((r for r in _ours(view) if newest and r.generation == newest), key=lambda r: r.name)
 
 
 def _ours(view: View) -> list[Report]:
@@ -194,7 +200,7 @@ def blindness(o: Observation) -> str:
 
 def _out_of_reach(view: View) -> str:
     """A directory that is not there looks like a store that was emptied. Agents that have seen it know better."""
-    holders = sorted((r for r in _ours(view) if r.generation == newest_held(view) > 0), key=lambda r: r.name)
+    holders = _newest_holders(view)
     is_blank = view.registry is not None and not view.registry.registry_id and not view.registry.charters
     if not is_blank or not holders or not all(r.unable for r in holders):
         return ""

@@ -74,8 +74,13 @@ def _unwatched(view: View) -> list[str]:
     order void: it would count in the next outage."""
     told = {name for name, report in view.reports.items() if report.situation}
     running = {name for name, probe in view.o.probes.items() if probe == Known(True)} - told
+    return majority_among(view, running)
+
+
+def majority_among(view: View, nodes: set[str]) -> list[str]:
+    """Those of them that vote in the first set of which they are a majority; nobody where they are one of none."""
     for voters in view.voter_sets:
-        if len(names := sorted(running & {v.name for v in voters})) >= majority(len(voters)):
+        if len(names := sorted(nodes & {v.name for v in voters})) >= majority(len(voters)):
             return names
     return []
 

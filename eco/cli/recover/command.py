@@ -21,7 +21,6 @@ from eco.cli.text import printable
 from eco.config import Config
 from eco.core.model import Holding, Observation, Order
 from eco.core.policy import Policy
-from eco.core.quorum import majority
 from eco.core.seeding import listed
 from eco.core.sight import Known
 from eco.core.view import View
@@ -177,8 +176,7 @@ def _deaf(view: View) -> list[str]:
     an etcd that was started again."""
     running = {name for name, probe in view.o.probes.items() if probe == Known(True)}
     running |= {name for name, r in view.reports.items() if r.holding is Holding.RUNNING}
-    too_few = [sum(v.name in running for v in voters) < majority(len(voters)) for voters in view.voter_sets]
-    if too_few and all(too_few):
+    if view.voter_sets and not wishes.majority_among(view, running):
         return []
     return sorted(name for name, r in view.reports.items() if r.situation and r.unanswered)
 

@@ -13,7 +13,7 @@ from eco.cli.exits import Exit
 from eco.cli.options import DEFAULT, ConfigOption, OutputOption, configuration
 from eco.cli.snapshot import listing, restoring, saving, verifying
 from eco.cli.snapshot.bars import bars
-from eco.cli.snapshot.store import archive, finished, listed, ours
+from eco.cli.snapshot.store import archive, contents, finished, ours
 from eco.cli.text import printable
 from eco.config import Config, keyfile
 from eco.core.model import ArchiveView, Snapshot
@@ -55,7 +55,7 @@ def list_(config: ConfigOption = DEFAULT, output: OutputOption = Output.TEXT) ->
 async def _look(config: Config) -> tuple[ArchiveView, list[str]]:
     """All of them, and the keys of those that are not this cluster's."""
     async with archive(config) as opened:
-        view = await listed(opened, config)
+        view = await contents(opened, config)
         own = {each.key for each in (await ours(view, config)).snapshots}
         return view, [each.key for each in view.snapshots if each.key not in own]
 
@@ -189,7 +189,7 @@ async def _restore(config: Config, wanted: _Wanted, target: restoring.Target, *,
     """The snapshot that was restored, and what became of its revisions."""
     target.check()
     async with archive(config) as opened:
-        view = await listed(opened, config)
+        view = await contents(opened, config)
         _passed_over(view)
         chosen = wanted.among(view if wanted.name else await ours(view, config))
         with bars() as bar:

@@ -35,7 +35,7 @@ async def archive(config: Config) -> AsyncIterator[Archive]:
         await config.store.close()
 
 
-async def listed(opened: Archive, config: Config) -> ArchiveView:
+async def contents(opened: Archive, config: Config) -> ArchiveView:
     """What it holds. Who finds nothing is told where that may be for a share that is not mounted."""
     view = await opened.look()
     if not (view.snapshots or view.condemned or view.unread) and (doubt := await doubted(config.store)):

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 from msgspec import Struct
 
 from eco.cli.snapshot.bars import bars
-from eco.cli.snapshot.store import archive, listed, ours
+from eco.cli.snapshot.store import archive, contents, ours
 from eco.core.model import Snapshot
 from eco.errors import Corrupt, Refused, Unavailable
 from eco.etcd import bolt
@@ -48,7 +48,7 @@ async def verify(config: Config, names: list[str], *, every: bool) -> list[Verdi
     Raises `EcoError` where none can be chosen.
     """
     async with archive(config) as opened:
-        view = await listed(opened, config)
+        view = await contents(opened, config)
         view = view if every or names else await ours(view, config)
         condemned = view.condemned if every else {} if names else view.above(view.condemned)
         broken = [Verdict(Snapshot(key, 0, 0), "corrupt", why) for key, why in condemned.items()]
