@@ -283,14 +283,14 @@ class Stage:
         yield from self.away.values()
 
     def put_disks_right(self) -> None:
-        """People mount every volume where the newest record, or else its name, says. Whose own is destroyed, and has
-        another's, gets a new one."""
+        """People mount every volume where the newest record, or else its name, says. Who is left without one gets
+        a new one."""
         machines = list(self.machines.values())
         there = {volume.id: volume for machine in machines for volume in machine.volumes.values()}
+        recorded = {m.name: self.judge.volume_of(m.name).rpartition(",")[2].removeprefix("claim=") for m in machines}
+        free = {name: volume for name, volume in there.items() if name not in recorded.values()}
         for machine in machines:
-            own = there.get(self.judge.volume_of(machine.name).rpartition(",")[2].removeprefix("claim=")) or there.get(
-                machine.own_volume
-            )
+            own = there.get(recorded[machine.name]) or free.get(machine.own_volume)
             if own is not None and machine.volume is not own:
                 for each in machines:
                     each.volumes.pop(own.id, None)

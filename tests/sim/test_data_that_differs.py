@@ -13,6 +13,7 @@ from eco.etcd.install import Version
 from eco.sim.agent import MAINTENANCE
 from eco.sim.stage import healthy
 from tests.sim.stories import INSTANT, LONG, WELL, followers, leader, serving, told, wipe
+from tests.sim.test_other_times import in_step
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -182,9 +183,11 @@ def test_who_leads_again_does_not_go_by_what_it_found_when_it_led_before() -> No
         stage.store.cut.add(first.name)  # no change of voters
         await stage.until(doubts(first, member), MAINTENANCE.compare_interval + LONG, "it is found")
         files.altered = False
+        await stage.until(in_step(other.name), WELL, "in step", every=INSTANT)
         serving(stage).move(other.volume.files.member)
         await stage.until(lambda stage: not doubts(first, member)(stage), WELL, "all agree again")
 
+        await stage.until(in_step(first.name), WELL, "in step", every=INSTANT)
         stage.store.heal()
         serving(stage).move(led)
         await stage.for_seconds(LONG)

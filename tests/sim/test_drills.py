@@ -344,6 +344,8 @@ def booted_copies() -> Stage:
     async def story(stage: Stage) -> None:
         before = set(stage.snapshots)
         off(stage)
+        for machine in stage.machines.values():
+            machine.skew = 10.0  # else that snapshot may have the very name of a real one
         on(stage)
         await stage.until(lambda _: stage.snapshots.keys() > before, WELL, "saved")
 

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 import pytest
 
 from eco.sim.stage import Stage, healthy
-from tests.sim.stories import WELL, destroy, told, wipe
+from tests.sim.stories import WELL, destroy, founded, order, told, wipe, wipe_all
 
 if TYPE_CHECKING:
     from collections.abc import Coroutine
@@ -117,6 +117,24 @@ def test_who_waits_for_long_looks_seldom_and_goes_on_soon() -> None:
     at_first, at_last = looks
     assert at_first > 25
     assert at_last <= 12
+
+
+def test_a_disk_stays_with_whom_the_records_name_for_it_and_not_with_whom_it_came() -> None:
+    """Else a founder on another's volume awaits that for ever, as in seed 20270105133."""
+
+    async def story(stage: Stage) -> None:
+        a, b = stage.machines.values()
+        await stage.for_seconds(70)
+        wipe_all(stage)
+        a.exchange(b)
+        await order(stage, 2, "a", "b")
+        await stage.until(founded(2), WELL, "a has founded on the volume that came with b")
+
+        stage.put_disks_right()
+
+        assert (a.volume.id, b.volume.id) == ("v-b", "v-a")
+
+    told("ab", story, snapshots_every=60.0, loses=True)
 
 
 def test_disks_come_back_as_they_were_left_in_another_machine() -> None:
