@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING, Any, TypeAlias
 
 from msgspec import Struct
 
+from eco.core.decision import Situation
 from eco.core.model import Presence
 from eco.core.sight import Known, Sight, Unknown
 from eco.core.upkeep import WHY, refusing
@@ -23,7 +24,7 @@ from eco.status.certificates import Certificate  # noqa: TC001  # eco.formats re
 from eco.status.client import authority, get
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable
+    from collections.abc import Collection, Iterable
     from ssl import SSLContext
 
     from eco.core.model import Instance
@@ -33,6 +34,11 @@ DEADLINE = 2.0
 """Seconds for one agent to answer."""
 FINE = 200
 STATUS_PORT = 2378
+_FLAWS = {
+    Situation.CONTRADICTION: "a newer generation was founded beside them",
+    Situation.ALIEN: "data or store are another cluster's",
+}
+"""The situations in which an etcd serves on, and its agent neither heals nor recovers anything."""
 
 
 @dataclass(frozen=True)
@@ -203,11 +209,19 @@ def verdict(survey: Survey, *, vacancies: bool = False) -> tuple[bool, str]:
         return False, f"UNHEALTHY: several nodes serve as member {twice[0]}: one has a copy of another's data"
     if len(leaders) > 1:
         return False, "unhealthy: the nodes name different leaders; an election may be going on"
-    refuses = refusing(alarm for answer in heard for alarm in answer.alarms)
-    differ = any(line.id in answer.suspects for answer in serving for line in answer.members)
-    but = f", but take no writes ({refuses})" if refuses else ", but hold different data" if differ else ""
+    but = _flaw(heard, serving)
     whole = len(serving) >= wanted and not but
     return whole, f"{'healthy' if whole else 'unhealthy'}: {len(serving)} of {wanted} nodes serve{but}"
+
+
+def _flaw(heard: Iterable[Answer], serving: Collection[Answer]) -> str:
+    """The clause that says why it is not enough that these serve; "" when it is."""
+    if refuses := refusing(alarm for answer in heard for alarm in answer.alarms):
+        return f", but take no writes ({refuses})"
+    if any(line.id in answer.suspects for answer in serving for line in answer.members):
+        return ", but hold different data"
+    alarming = {alarm.partition(":")[0] for answer in serving for alarm in answer.alarms}  # a pause hides the situation
+    return next((f", but {flaw} ({each.value})" for each, flaw in _FLAWS.items() if each.value in alarming), "")
 
 
 def renewals(survey: Survey) -> str:

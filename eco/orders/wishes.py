@@ -135,6 +135,13 @@ def _lost(view: View, name: str) -> set[tuple[str, str]]:
     return unknown | {(voter.name, voter.incarnation) for voter in (*in_force, *silent)}
 
 
+def returned(view: View) -> list[str]:
+    """The nodes that report the very data which an order calls lost. That order counts wherever they are not heard."""
+    lost = {pair for order in view.orders for pair in order.lost}
+    holders = (r for r in view.reports.values() if r.holding.is_something)
+    return sorted(r.name for r in holders if {(r.name, r.incarnation), (r.name, "")} & lost)
+
+
 def _is_silent(view: View, voter: Voter) -> bool:
     return view.evidence(voter) in LOST | {Evidence.UNKNOWN}
 

@@ -45,7 +45,7 @@ WORDS: Mapping[str, tuple[Health, str]] = {
         Situation.LEAVING: (Health.BUSY, "is leaving the cluster"),
         Situation.STOPPING: (Health.BUSY, "is stopping"),
         Situation.PAUSED: (Health.BUSY, "is paused"),
-        Situation.ALIEN: (Health.ILL, "holds the data of another cluster"),
+        Situation.ALIEN: (Health.ILL, "has the data or the store of another cluster"),
         Situation.CONTRADICTION: (Health.ILL, "serves beside a newer generation"),
         Situation.CHARTERED: (Health.BUSY, "begins a new generation"),
         Situation.SUPERSEDED: (Health.BUSY, "holds the data of an earlier generation"),

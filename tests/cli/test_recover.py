@@ -131,6 +131,25 @@ async def test_two_copies_of_the_store_are_said_before_anybody_vouches_for_a_nod
     assert not await ordered(registry)
 
 
+@pytest.mark.parametrize(
+    ("more", "warned"), [({}, True), ({"holding": "empty"}, False), ({"incarnation": "another"}, False)]
+)
+async def test_data_that_is_back_is_not_promised_while_an_order_gives_it_up(
+    eco: Eco, config: Path, group: list[FakeAgent], more: dict[str, str], *, warned: bool
+) -> None:
+    """The founder may not hear the node that this machine hears."""
+    await eco("recover", "--lost", "n2", "n3", "--yes", "--no-follow", "--config", config)
+    back = group[1]
+    back.document = waiting("n2", last_index=950, **more)
+    server = await serve(back.address.host, back.address.status_port, back)
+    try:
+        result = await eco("recover", "--config", config)
+    finally:
+        await server.close()
+
+    assert ("an order gives up the data of n2, which is there after all" in " ".join(result.stderr.split())) is warned
+
+
 async def test_an_etcd_that_may_serve_unseen_is_said_before_anybody_orders_a_recovery(
     eco: Eco, config: Path, group: list[FakeAgent]
 ) -> None:

@@ -456,6 +456,18 @@ async def test_an_empty_directory_may_be_there(eco: Eco, config: Path) -> None:
     assert (config.parent / "empty/member").is_dir()
 
 
+@pytest.mark.parametrize(("to", "warned"), [("data", True), ("link", True), ("elsewhere", False)])
+async def test_who_restores_into_the_nodes_data_directory_is_told_that_eco_will_not_start_it(
+    eco: Eco, config: Path, to: str, *, warned: bool
+) -> None:
+    (config.parent / "link").symlink_to(config.parent)
+    place = config.parent / ("link/data" if to == "link" else to)
+
+    result = await eco("snapshot", "restore", "--newest", "--to", place, "--config", config)
+
+    assert (result.exit_code, "eco recover --from" in " ".join(result.stderr.split())) == (0, warned)
+
+
 async def test_an_empty_directory_is_filled_and_not_replaced(eco: Eco, config: Path) -> None:
     """It may be a mount point, or all that its owner can write to."""
     to = config.parent / "volume"

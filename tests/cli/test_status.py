@@ -113,6 +113,20 @@ async def test_a_node_that_does_not_serve_makes_it_unhealthy(eco: Eco, trio: lis
     assert "learner" in result.stdout
 
 
+@pytest.mark.parametrize(
+    ("situation", "alarm"), [("ALIEN", "ALIEN"), ("CONTRADICTION", "CONTRADICTION"), ("PAUSED", "CONTRADICTION")]
+)
+async def test_who_serves_on_against_what_the_store_says_makes_it_unhealthy(
+    eco: Eco, trio: list[FakeAgent], situation: str, alarm: str
+) -> None:
+    trio[1].document |= {"situation": situation, "alarms": [f"{alarm}: the store says otherwise"]}
+
+    result = await eco("status", "--endpoints", where(trio), "-o", "json")
+
+    assert result.exit_code == 1
+    assert re.fullmatch(rf"unhealthy: 3 of 3 nodes serve, but .+ \({alarm}\)", json.loads(result.stdout)["summary"])
+
+
 async def test_a_missing_node_makes_it_unhealthy(eco: Eco, trio: list[FakeAgent]) -> None:
     result = await eco("status", "--endpoints", where(trio[:2]))
 

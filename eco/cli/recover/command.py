@@ -167,6 +167,10 @@ def _cautions(o: Observation, seen: Prospect, request: RecoverRequest | None, co
         why = f"{deaf[0]}: {view.reports[deaf[0]].unanswered}"
         unseen = "it may serve others, and no recovery mends a certificate: read the alarms of `eco status` first"
         yield f"etcd runs on {listed(deaf)}, and does not answer its own agent ({why}): {unseen}"
+    if not seen.serving and (back := wishes.returned(view)):
+        unseen = "an agent that cannot reach that data goes on without it, whatever is shown here"
+        way_out = "`eco recover --withdraw` takes the order back"
+        yield f"an order gives up the data of {listed(back)}, which is there after all: {unseen}; {way_out}"
     if request is not None:
         yield picture.caution(seen, ordering.as_order(request))
 

@@ -26,6 +26,10 @@ from eco.snapshots import choosing
 snapshot = typer.Typer(no_args_is_help=True, help="Backups: list, verify, restore, take one now, encrypt them.")
 
 NAME_HELP = "Its name, or a part that no other has."
+BY_HAND = (
+    "is this node's data directory. While the store knows a cluster, eco starts nothing that is restored there, and a"
+    " recovery waits until it is moved away: the agents restore by themselves, and `eco recover --from` says from what"
+)
 
 
 # ---------------------------------------------------------------- list
@@ -188,6 +192,8 @@ class _Wanted(Struct, frozen=True):
 async def _restore(config: Config, wanted: _Wanted, target: restoring.Target, *, bump: bool) -> tuple[Snapshot, str]:
     """The snapshot that was restored, and what became of its revisions."""
     target.check()
+    if target.identity is not None and target.path.resolve() == config.etcd.data_dir.resolve():
+        warn(f"eco: {printable(str(target.path))} {BY_HAND}")
     async with archive(config) as opened:
         view = await contents(opened, config)
         _passed_over(view)
