@@ -16,6 +16,7 @@ from msgspec.structs import replace
 
 from eco.agent import seen
 from eco.agent.restoring import Job
+from eco.core.loans import lendable, preceding
 from eco.core.model import (
     DATABASE,
     MEMBER,
@@ -32,7 +33,7 @@ from eco.core.model import (
     Verdict,
 )
 from eco.core.sight import Known
-from eco.core.survivors import highest_revision, lendable, preceding
+from eco.core.survivors import highest_revision
 from eco.core.view import view_of
 from eco.errors import Refused, Unavailable
 from eco.etcd.holdings import is_locked

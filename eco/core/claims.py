@@ -11,7 +11,18 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from eco.core.apart import strays
+from eco.core.breaches import passing, watch_for_originals
+from eco.core.forks import fork
 from eco.core.model import BEING_LISTED, MEMBER, DataSet, Holding, Medium, Presence
+from eco.core.outsiders import (
+    is_witness,
+    last_learners,
+    late_learners,
+    off_their_volumes,
+    strangers,
+    unmounted,
+    unvouched,
+)
 from eco.core.quorum import majority
 from eco.core.seeding import OWNERLESS, excused, listed, obstacle_to_birth, to_watch, unwatched_word
 from eco.core.sight import Known, Unknown
@@ -22,24 +33,14 @@ from eco.core.survivors import (
     complete,
     data_sets,
     described,
-    fork,
     generation_told,
     is_forced,
-    is_witness,
-    last_learners,
-    late_learners,
     needs_snapshots,
-    off_their_volumes,
     ordered,
-    passing,
     removals,
     skipped,
-    strangers,
     told_registry,
-    unmounted,
     unusable,
-    unvouched,
-    watch_for_originals,
 )
 from eco.core.view import Evidence, View
 

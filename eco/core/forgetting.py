@@ -10,12 +10,13 @@ from __future__ import annotations
 from math import inf
 from typing import TYPE_CHECKING
 
+from eco.core.breaches import forgetful
 from eco.core.claims import awaited_for, leaderless, missed, or_lost
 from eco.core.decision import Lack
 from eco.core.model import MEMBER, Holding, Stopped
+from eco.core.outsiders import strangers
 from eco.core.quorum import majority
 from eco.core.seeding import listed
-from eco.core.survivors import forgetful, strangers
 from eco.core.view import LOST
 
 if TYPE_CHECKING:

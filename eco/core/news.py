@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 
 from eco.core.decision import CHARTER
 from eco.core.model import Data, Holding, News, Presence, Standing, Stopped
-from eco.core.survivors import last_learners, off_their_volumes
+from eco.core.outsiders import last_learners, off_their_volumes
 
 if TYPE_CHECKING:
     from eco.core.decision import Memory

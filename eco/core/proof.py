@@ -10,18 +10,9 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from eco.core.apart import strays
-from eco.core.model import (
-    MEMBER,
-    Data,
-    Holding,
-    Medium,
-    Origin,
-    Presence,
-    Running,
-    Snapshot,
-    Verdict,
-    Voter,
-)
+from eco.core.breaches import breach, passing, watch_for_originals
+from eco.core.model import MEMBER, Data, Holding, Medium, Origin, Presence, Running, Snapshot, Verdict, Voter
+from eco.core.outsiders import unvouched
 from eco.core.quorum import majority
 from eco.core.seeding import departing, excused, present
 from eco.core.sight import Known
@@ -29,7 +20,6 @@ from eco.core.steps import Forfeit
 from eco.core.survivors import (
     archive_of,
     beyond,
-    breach,
     complete,
     data_sets,
     falls_short,
@@ -37,10 +27,7 @@ from eco.core.survivors import (
     is_preferred,
     needs_snapshots,
     ordered,
-    passing,
     reference,
-    unvouched,
-    watch_for_originals,
 )
 from eco.core.view import Evidence, View
 

@@ -17,8 +17,11 @@ from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
 
+from eco.core.breaches import breach
 from eco.core.claims import electing, obstacle_to_claim, obstacle_to_revival, obstacle_to_source, unready
+from eco.core.forks import fork
 from eco.core.instants import instant
+from eco.core.loans import hindrance, loan, preceding
 from eco.core.model import (
     MEMBER,
     Data,
@@ -42,20 +45,15 @@ from eco.core.steps import Adopt, Burn, Forfeit, Found, Freeze, Hold, Lend, Rele
 from eco.core.survivors import (
     archive_of,
     best,
-    breach,
     complete,
     data_sets,
     described,
     falls_short,
-    fork,
-    hindrance,
     is_forced,
     is_foreign,
     is_last_word,
-    loan,
     no_source,
     ordered,
-    preceding,
     reference,
     since_birth,
     unusable,

@@ -12,14 +12,16 @@ from eco.core import reseeding as recovery
 from eco.core import setback
 from eco.core.adrift import loose
 from eco.core.apart import BARE
+from eco.core.breaches import astray, breach
 from eco.core.claims import UNLISTED, copied, electing, leaderless, other_data
 from eco.core.decision import CHARTER, Memory, Situation
 from eco.core.forgetting import gathering, outvoted
 from eco.core.model import SHUT_OUT, Data, Exit, Holding, Medium, Presence, Running, Stopped, Verdict
+from eco.core.outsiders import strangers
 from eco.core.seeding import listed, may_have_served, obstacle_to_birth
 from eco.core.setback import unborn
 from eco.core.sight import Unknown
-from eco.core.survivors import archive_of, astray, breach, generation_told, nothing_left, strangers
+from eco.core.survivors import archive_of, generation_told, nothing_left
 from eco.core.view import FORCED, Evidence
 
 if TYPE_CHECKING:

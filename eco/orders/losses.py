@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from eco.core import reseeding, survivors
+from eco.core import forks, reseeding, survivors
 from eco.core.model import MEMBER, Holding, Snapshot
 from eco.core.seeding import listed
 from eco.core.sight import Known
@@ -68,7 +68,7 @@ def _behind(view: View, source: Snapshot) -> str:
     """What a recovery from a snapshot loses."""
     if survivors.is_foreign(source, view.registry):
         return "everything that this cluster held would be lost: that snapshot is of another"
-    other = survivors.fork(view, source)
+    other = forks.fork(view, source)
     more = f", and {other.lacked}" if other else _known_end(view, source)
     if since := survivors.since_birth(view, source):
         more += f", and {since}"

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Any, assert_never
 from msgspec import Struct
 from msgspec.structs import replace
 
-from eco.core import claims, seeding, survivors
+from eco.core import breaches, claims, seeding, survivors
 from eco.core.decision import Cautions, Memory, Situation
 from eco.core.model import MEMBER, SKIPPED, ArchiveView, Charter, DataSet, Holding, Origin, Report, Snapshot, Verdict
 from eco.core.seeding import listed
@@ -94,7 +94,7 @@ def prospect(o: Observation, policy: Policy, order: Order | None = None) -> Pros
     ordered = frozen_view(as_it_is.o)
     is_birth = view.store_is_empty and not forgotten(view)  # nobody begins from `eco/old/` then
     source = None if is_birth else survivors.best(ordered)
-    breach = survivors.breach(ordered)
+    breach = breaches.breach(ordered)
     obstacle = forgotten(view) or _obstacle(frozen_view(as_it_is.o, resumed=False), source, policy)
     generation = newest_held(view) if forgotten(view) else view.charter.number if view.charter else 0
     adopted = _adopted(as_it_is)

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 from msgspec import Struct
 
-from eco.core import survivors
+from eco.core import outsiders, survivors
 from eco.core.quorum import majority
 from eco.core.seeding import SIGHTED, listed
 from eco.core.sight import Known, Unknown
@@ -120,7 +120,7 @@ def _lost(view: View, name: str) -> set[tuple[str, str]]:
     """
     in_force = [v for voters in view.voter_sets for v in voters if v.name == name]
     past = [v for voters in (view.registry.past.values() if view.registry else ()) for v in voters if v.name == name]
-    awaited = {*survivors.strangers(view), *survivors.unmounted(view), *survivors.late_learners(view), *view.storeless}
+    awaited = {*outsiders.strangers(view), *outsiders.unmounted(view), *outsiders.late_learners(view), *view.storeless}
     stranger = view.charter is not None and name in awaited
     unknown = {(name, "")} if stranger else set()  # what it may hold, no record tells
     former = (v for _, v in view.former_since(1) if v.name == name and not in_force)

@@ -5,6 +5,7 @@ from __future__ import annotations
 import pytest
 from msgspec.structs import replace
 
+from eco.core.breaches import forgetful
 from eco.core.decision import Memory, Situation
 from eco.core.model import (
     Cluster,
@@ -21,7 +22,6 @@ from eco.core.model import (
 )
 from eco.core.sight import Known, Unknown
 from eco.core.steps import Hold, Resume, Stop
-from eco.core.survivors import forgetful
 from eco.core.tick import tick
 from eco.core.view import View
 from tests.core.scenes import POLICY, RUNNING, bare, founding, mine, nothing, says, scene, settled, voter

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from msgspec.structs import replace
 
+from eco.core.loans import preceding
 from eco.core.model import MEMBER, Charter, DataSet, Origin, RegistryView, Snapshot, Verdict
 from eco.core.sight import Known
-from eco.core.survivors import preceding
 from eco.core.view import View
 from tests.core.scenes import mine, scene
 

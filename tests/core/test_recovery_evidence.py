@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
 
+from eco.core.breaches import breach
 from eco.core.decision import Memory
 from eco.core.model import (
     MEMBER,
@@ -27,7 +28,7 @@ from eco.core.model import (
 )
 from eco.core.sight import Known
 from eco.core.steps import Adopt, Found, Freeze, Hold, Restore
-from eco.core.survivors import best, breach, highest_revision, lossless
+from eco.core.survivors import best, highest_revision, lossless
 from eco.core.tick import tick
 from eco.core.vetting import vet
 from eco.core.view import Evidence, View

@@ -6,10 +6,10 @@ import pytest
 from msgspec.structs import replace
 
 from eco.core.decision import Memory, Situation
+from eco.core.loans import preceding
 from eco.core.model import ArchiveView, DataSet, Holding, Medium, Origin, Snapshot, Work
 from eco.core.sight import Known
 from eco.core.steps import Found, Hold, Restore
-from eco.core.survivors import preceding
 from eco.core.tick import tick
 from eco.core.vetting import vet
 from eco.core.view import View

@@ -148,7 +148,7 @@ CHOICES = (
     mutant(
         "the longest log wins, whoever followed it",
         SURVIVORS,
-        "terms = _last(one)[1] > 0 < _last(other)[1]",
+        "terms = last_entry(one)[1] > 0 < last_entry(other)[1]",
         "terms = False",
         f"{SOURCES}a_log_that_ends_in_what_nobody_followed_is_no_match_for_a_later_terms_snapshot",
     ),

@@ -310,7 +310,7 @@ FOUND = (
     ),
     mutant(
         "found: each goes by its own data in who has moved",
-        "eco/core/survivors.py",
+        "eco/core/breaches.py",
         "report.known_at if report is not None else ()",
         "view.disk.peer_urls.get(voter.member_id, ()) if view.disk else ()",
         f"{RECOVERIES}who_has_missed_that_another_is_at_home_again_does_not_stay_frozen_for_it",
@@ -439,7 +439,7 @@ FOUND = (
     ),
     mutant(
         "found: survivors that have moved wait for those that are lost",
-        "eco/core/survivors.py",
+        "eco/core/breaches.py",
         "len(here) == len(left) and len(voters) > 1",
         "len(here) == len(voters) > 1",
         f"{RECOVERIES}survivors_that_have_moved_recover_although_the_others_are_lost",
@@ -453,7 +453,7 @@ FOUND = (
     ),
     mutant(
         "found: who is alone and has moved looks for others",
-        "eco/core/survivors.py",
+        "eco/core/breaches.py",
         "len(here) == len(left) and len(voters) > 1",
         "len(here) == len(left)",
         "tests/core/test_recovery_evidence.py::test_who_is_alone_is_not_given_up_for_another_address",
@@ -616,7 +616,7 @@ FOUND = (
     ),
     mutant(
         "found: snapshots that are not listed yet are none",
-        "eco/core/survivors.py",
+        "eco/core/loans.py",
         "    if archive is None:\n        return None",
         "    if archive is None:\n        return ()",
         "tests/sim/test_traces_of_recoveries.py::test_a_log_is_not_given_up_while_the_snapshots_that_it_could_go_on_from_are_not_known",
@@ -1053,7 +1053,7 @@ FOUND = (
     ),
     mutant(
         "found: copies at other addresses are taken for the machines themselves",
-        "eco/core/survivors.py",
+        "eco/core/breaches.py",
         "if alike else policy.alive_watch",
         "if alike else policy.beat_watch",
         "tests/sim/test_copied_machines.py::test_nodes_at_other_addresses_first_watch_whether_the_old_ones_still_serve",
@@ -1074,7 +1074,7 @@ FOUND = (
     ),
     mutant(
         "found: whole copies found at once",
-        "eco/core/survivors.py",
+        "eco/core/breaches.py",
         "min(policy.beat_watch, policy.alive_watch)",
         "0.0",
         "tests/sim/test_copied_machines.py::test_whole_copies_of_an_idle_cluster_begin_nothing_while_it_beats",
@@ -1564,7 +1564,7 @@ FOUND = (
     ),
     mutant(
         "found: a removed member that has ended counts for a quorum",
-        "eco/core/survivors.py",
+        "eco/core/breaches.py",
         "return _deserted(view, also) or _displaced",
         "return _displaced",
         "tests/core/test_unconfirmed_removals.py::test_the_removed_member_freezes_its_data_for_them",
@@ -1599,7 +1599,7 @@ FOUND = (
     ),
     mutant(
         "found: who has not heard of its promotion counts for a quorum",
-        "eco/core/survivors.py",
+        "eco/core/breaches.py",
         " or _unaware(view, also)",
         "",
         "tests/core/test_unconfirmed_promotions.py::test_the_cluster_goes_on_from_its_log_where_the_leader_is_lost",
@@ -1865,7 +1865,7 @@ FOUND = (
     ),
     mutant(
         "found: an old list is believed at once",
-        "eco/core/survivors.py",
+        "eco/core/breaches.py",
         "(view.deleted(v) and not view.presence(v.name))",
         "False",
         "tests/sim/test_old_lists.py::test_voters_that_are_newer_than_the_list_are_not_gone",
@@ -1914,7 +1914,7 @@ FOUND = (
     ),
     mutant(
         "found: a copy that has everything is awaited as the leader",
-        "eco/core/survivors.py",
+        "eco/core/breaches.py",
         "r.name in longer or ",
         "",
         "tests/sim/test_copied_disks.py::test_a_copy_that_alone_has_everything_is_recovered_from",
@@ -1942,7 +1942,7 @@ FOUND = (
     ),
     mutant(
         "found: a copy's word alone begins a recovery",
-        "eco/core/survivors.py",
+        "eco/core/breaches.py",
         "view.short_of(view.surely_committed)",
         "view.short_of(view.committed)",
         "tests/sim/test_copied_disks.py::test_a_copy_that_has_gone_further_in_a_drill_is_not_recovered_from_unasked",
@@ -2019,7 +2019,7 @@ FOUND = (
     ),
     mutant(
         "found: a log that gives less calls its recovery off",
-        "eco/core/survivors.py",
+        "eco/core/breaches.py",
         "report.shortened or not report.last_index",
         "not report.last_index",
         "tests/sim/test_two_images.py::test_the_third_one_seems_to_have_more_and_gives_less",
@@ -2187,7 +2187,7 @@ FOUND = (
     ),
     mutant(
         "found: an only voter that runs goes by an old reading",
-        "eco/core/survivors.py",
+        "eco/core/breaches.py",
         "== [Holding.RUNNING]:",
         "== []:",
         "tests/core/test_long_elections.py::test_an_only_voter_that_runs_lacks_nothing_by_what_was_read_before_its_start",
@@ -2418,7 +2418,7 @@ FOUND = (
     ),
     mutant(
         "found: foreign snapshots: one is lent to a log",
-        "eco/core/survivors.py",
+        "eco/core/loans.py",
         'if s.cluster_id in ("", charter.cluster_id)]',
         "if s]",
         "tests/core/test_own_snapshots.py::test_no_log_goes_on_from_another_clusters_snapshot_that_a_generation_was_founded_from",
@@ -2544,21 +2544,21 @@ FOUND = (
     ),
     mutant(
         "found: drill: the sign of life tells of no generation that went on",
-        "eco/core/survivors.py",
+        "eco/core/forks.py",
         "if beats or len(longer)",
         "if len(longer)",
         "tests/sim/test_drills.py::test_its_snapshot_is_not_restored_in_the_place_of_the_real_ones",
     ),
     mutant(
         "found: drill: a majority's logs tell of no generation that went on",
-        "eco/core/survivors.py",
+        "eco/core/forks.py",
         "s.last_index > end]",
         "False]",
         "tests/sim/test_drills.py::test_its_snapshot_is_not_restored_over_logs_that_went_on_beside_it",
     ),
     mutant(
         "found: drill: one sign of life that was under way tells of a second history",
-        "eco/core/survivors.py",
+        "eco/core/forks.py",
         "for k in knew) + 1",
         "for k in knew)",
         "tests/sim/test_drills.py::test_a_sign_of_life_that_lands_late_tells_of_no_second_history",
@@ -2607,7 +2607,7 @@ FOUND = (
     ),
     mutant(
         "found: strays: a witness vouches for another copy",
-        "eco/core/survivors.py",
+        "eco/core/outsiders.py",
         " or name in strays(view, memory)",
         "",
         "tests/sim/test_split_stores.py::test_who_has_a_copy_is_awaited_although_it_is_no_voter_any_more",
@@ -2628,14 +2628,14 @@ FOUND = (
     ),
     mutant(
         "found: drill: a later term outranks what was committed beside it",
-        "eco/core/survivors.py",
+        "eco/core/forks.py",
         "if term < source.term and",
         "if False and",
         "tests/sim/test_drills.py::test_a_later_term_does_not_outrank_what_was_committed_beside_it",
     ),
     mutant(
         "found: drill: a real snapshot tells of no second history",
-        "eco/core/survivors.py",
+        "eco/core/forks.py",
         "s.consistent_index - s.unsure) for s in saved",
         "0) for s in saved",
         "tests/sim/test_drills.py::test_a_later_term_does_not_outrank_what_was_committed_beside_it",
@@ -2649,14 +2649,14 @@ FOUND = (
     ),
     mutant(
         "found: drill: only a generation with a charter goes on",
-        "eco/core/survivors.py",
+        "eco/core/forks.py",
         "for s in logs)} - {0})",
         "for s in logs)} & {c.number for c in founded})",
         "tests/sim/test_drills.py::test_nor_over_a_generation_whose_number_it_has_burnt",
     ),
     mutant(
         "found: drill: one late disk is a majority of a generation without a charter",
-        "eco/core/survivors.py",
+        "eco/core/forks.py",
         "len(_voters(view, s)) for s in longer",
         "0 for s in longer",
         "tests/sim/test_drills.py::test_one_late_disk_tells_of_no_second_history_although_its_charter_is_lost",
@@ -3079,7 +3079,7 @@ FOUND = (
     ),
     mutant(
         "found: a learner without its volume does not hear of it from peers",
-        "eco/core/survivors.py",
+        "eco/core/outsiders.py",
         "if not view.is_alien(r) for v in r.last_learners",
         "if False for v in r.last_learners",
         "tests/sim/test_members_off_the_record.py::test_a_learner_whose_volume_is_late_hears_that_from_a_peer_and_restores_no_snapshot",
@@ -3107,14 +3107,14 @@ FOUND = (
     ),
     mutant(
         "found: the tail of a log is never lent",
-        "eco/core/survivors.py",
+        "eco/core/loans.py",
         "if len(stored) == 1 and beyond(data, stored[0])",
         "if False",
         "tests/sim/test_lent_databases.py::test_two_logs_are_joined_where_no_database_leads_to_the_longer",
     ),
     mutant(
         "found: a lent tail excuses the database",
-        "eco/core/survivors.py",
+        "eco/core/loans.py",
         "if all(s.unsure for s in stored):",
         "if not stored:",
         "tests/core/test_lending.py::test_a_lent_tail_does_not_stand_in_for_the_lent_database_that_has_rotted",
@@ -3128,7 +3128,7 @@ FOUND = (
     ),
     mutant(
         "found: a tail is asked for before another's database",
-        "eco/core/survivors.py",
+        "eco/core/loans.py",
         "not loans[data].whole",
         "True",
         "tests/sim/test_lent_databases.py::test_every_database_is_asked_for_before_any_tail",

@@ -11,6 +11,7 @@ from tests.mutants.mutant import Edit, Mutant, mutant
 
 VETTING, PROOF, VIEW = "eco/core/vetting.py", "eco/core/proof.py", "eco/core/view.py"
 CLAIMS, RESEEDING, SURVIVORS = "eco/core/claims.py", "eco/core/reseeding.py", "eco/core/survivors.py"
+BREACHES, OUTSIDERS = "eco/core/breaches.py", "eco/core/outsiders.py"
 SEEDING, MEMBERSHIP, SITUATION = "eco/core/seeding.py", "eco/core/membership.py", "eco/core/situation.py"
 CLAIMING, REGISTRY, MEMORY = "eco/agent/claiming.py", "eco/registry/__init__.py", "eco/core/memory.py"
 
@@ -136,7 +137,7 @@ TRACES = (
     ),
     mutant(
         "7: every voter set has to be broken before anybody freezes",
-        SURVIVORS,
+        BREACHES,
         "    for voters in view.voter_sets:\n        lost = [",
         "    for voters in view.voter_sets[-1:]:\n        lost = [",
         f"{RECOVERIES}a_voter_set_that_was_planned_and_never_came_does_not_keep_the_survivors_from_recovering_trace07",
@@ -390,7 +391,7 @@ TRACES = (
     ),
     Mutant(
         "restored: an old disk knows who the last voters are",
-        (Edit(SURVIVORS, "return memory.witnessed and any(", "return any("),),
+        (Edit(OUTSIDERS, "return memory.witnessed and any(", "return any("),),
         (f"{RESTORED}an_old_voter_that_is_back_first_awaits_those_that_it_does_not_know",),
     ),
     mutant(
@@ -424,7 +425,7 @@ TRACES = (
     Mutant(
         "restored: a spare that has seen others serve is a witness",
         (
-            Edit(SURVIVORS, "return memory.witnessed and any(", "return memory.witnessed or False and any("),
+            Edit(OUTSIDERS, "return memory.witnessed and any(", "return memory.witnessed or False and any("),
             Edit(CLAIMS, "or _fallen_silent(view, memory, policy)", ""),
         ),
         (f"{RESTORED}who_waits_to_take_a_place_has_seen_others_serve_and_not_been_one_of_them",),
@@ -565,7 +566,7 @@ TRACES = (
     ),
     mutant(
         "set back: nobody recovers from who has more and cannot lead",
-        SURVIVORS,
+        BREACHES,
         "_displaced(view, also) or forgetful(view, also)",
         "_displaced(view, also)",
         f"{IMAGES}the_third_one_is_a_learner",

@@ -7,8 +7,8 @@ from typing import TYPE_CHECKING
 import pytest
 from msgspec.structs import replace
 
+from eco.core.loans import SPARES
 from eco.core.model import MEMBER, Pledge, Presence
-from eco.core.survivors import SPARES
 from eco.core.view import LOANS
 from eco.sim.agent import CLUSTER
 from eco.sim.stage import Provider, Stage, healthy

@@ -8,9 +8,9 @@ from typing import TYPE_CHECKING
 import pytest
 from msgspec.structs import replace
 
+from eco.core.breaches import breach
 from eco.core.decision import Memory
 from eco.core.model import Beat, Data, Exit, Stopped
-from eco.core.survivors import breach
 from eco.core.tick import tick
 from eco.core.view import View
 from eco.status.health import nodes

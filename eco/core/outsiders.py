@@ -1,0 +1,75 @@
+"""Outsiders: listed instances that are no voters on record, and may hold something all the same.
+
+One may have a newer generation than a store that was set back knows of; one may be a learner, or a voter that was
+promoted by hand, whose volume is late. This says who they are. How long each is awaited is `claims`' to say.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from eco.core.apart import strays
+from eco.core.model import Medium, Presence
+from eco.core.seeding import excused
+from eco.core.survivors import removals
+from eco.core.view import Evidence, View
+
+if TYPE_CHECKING:
+    from collections.abc import Collection
+
+    from eco.core.decision import Memory
+    from eco.core.model import Voter
+
+
+def strangers(view: View) -> list[str]:
+    """The listed instances that tell nothing of their disks, are no voters on record, and are not excused."""
+    voters = (v for voters in view.voter_sets for v in voters)
+    there = {v.name for v in voters if view.evidence(v) is not Evidence.GONE}  # a new pod has the name of the old one
+    known = there | view.inspected | excused(view)
+    instances = view.group.instances if view.group else ()
+    return [i.name for i in instances if i.presence is Presence.PRESENT and i.name not in known]
+
+
+def unmounted(view: View) -> set[str]:
+    """The listed instances that tell of no data, while a voter on no record has neither turned up nor been removed:
+    any may be its node, with a volume that is late."""
+    told = [(view.holding, view.my_id), *((r.holding, r.member_id) for r in view.reports.values())]
+    here = {member for holding, member in told if holding.is_something}
+    return set() if view.unrecorded <= {*view.recorded, *here, *removals(view, view.newest)} else _dataless(view)
+
+
+def last_learners(view: View, remembered: Collection[Voter] = ()) -> tuple[Voter, ...]:
+    """Who was a learner, as I or a peer remember: one may have missed it, or what it knew lies on a late volume. Not
+    one whose removal is in what is left, which has all that it was sent."""
+    told = (*remembered, *(v for r in view.reports.values() if not view.is_alien(r) for v in r.last_learners))
+    removed = removals(view, view.newest) if told else set()
+    return tuple(v for v in told if v.member_id not in removed)
+
+
+def off_their_volumes(view: View, members: Collection[Voter]) -> set[str]:
+    """The nodes of those that do not tell of the volume on which their data lies, and which may yet be mounted."""
+    lasting = (v for v in members if v.volume and view.medium_of(v.name, v.medium) is not Medium.EPHEMERAL)
+    return {v.name for v in lasting if not (view.is_on_its_volume(v) or view.deleted(v))}
+
+
+def late_learners(view: View, remembered: Collection[Voter] = ()) -> set[str]:
+    """The listed instances that tell of no data, and not of the volume on which they were learners."""
+    return off_their_volumes(view, last_learners(view, remembered)) & _dataless(view)
+
+
+def _dataless(view: View) -> set[str]:
+    """The listed instances that tell of no data; not the voters on record, nor whom a person has given up."""
+    held = {name: r.holding for name, r in view.reports.items()} | {view.o.me: view.holding}
+    empty = {name for name, holding in held.items() if not holding.is_something}
+    known = {v.name for voters in view.voter_sets for v in voters} | view.named_lost
+    return {name for name in empty - known if view.presence(name) is Presence.PRESENT}
+
+
+def is_witness(view: View, memory: Memory) -> bool:
+    """Whether I am a survivor of the last voters, and have seen them serve: none can have taken their places."""
+    return memory.witnessed and any(v.name == view.o.me and view.frozen(v) for vs in view.voter_sets for v in vs)
+
+
+def unvouched(view: View, memory: Memory) -> list[str]:
+    """The strangers that may have a newer generation. A witness tells otherwise, but only of its own store."""
+    return [name for name in strangers(view) if not is_witness(view, memory) or name in strays(view, memory)]
