@@ -269,9 +269,9 @@ class S3Store:
         """As `eco.ports.Store.upload`."""
         async with aclosing(portions(parts, lambda: PART)) as gathered:
             begun = [await anext(gathered, b"")]
-            if len(begun[0]) < PART:
-                return await self.create(key(), begun[0])
             await self._prove()
+            if len(begun[0]) < PART:
+                return await self._put(self._at(named(key())), begun[0], deadline=PATIENCE)
             return await self._upload(_resumed(begun, gathered), key)
 
     async def _upload(self, gathered: AsyncIterator[bytes], key: Callable[[], str]) -> bool:
@@ -310,7 +310,9 @@ class S3Store:
         **condition: str,
     ) -> dict[str, Any]:
         """Make an object of parts, each sent by `operation`. Whatever fails, S3 keeps none of them."""
-        begun = await self._ask("create_multipart_upload", Key=key, **self._bucket.storage, **sums)
+        # What lies aside goes within seconds, and a cheaper class would be paid for its least term, a month or more.
+        storage = {} if key.startswith(self._at(_ASIDE)) else self._bucket.storage
+        begun = await self._ask("create_multipart_upload", Key=key, **storage, **sums)
         upload = {"Key": key, "UploadId": begun["UploadId"]}
         told = ("ETag", *(f"Checksum{kind}" for kind in sums.values()))
 
@@ -386,9 +388,9 @@ class S3Store:
             )
         self._is_proven = True
 
-    async def _put(self, at: str, data: bytes) -> bool:
+    async def _put(self, at: str, data: bytes, **how: float) -> bool:
         return await _exclusively(
-            lambda: self._ask("put_object", _TAKEN, _CONFLICT, Key=at, Body=data, IfNoneMatch="*")
+            lambda: self._ask("put_object", _TAKEN, _CONFLICT, Key=at, Body=data, IfNoneMatch="*", **how)
         )
 
     async def _get(self, at: str, start: int, size: int, **same: str) -> dict[str, Any]:
@@ -472,7 +474,10 @@ def _size(answer: Mapping[str, Any]) -> int:
 
 
 def _now(answer: Mapping[str, Any]) -> Any:
-    return parsedate_to_datetime(answer["ResponseMetadata"]["HTTPHeaders"]["date"])
+    try:
+        return parsedate_to_datetime(answer["ResponseMetadata"]["HTTPHeaders"]["date"])
+    except (KeyError, ValueError) as lack:
+        raise Unavailable("the bucket does not tell the time") from lack
 
 
 async def _denied(attempt: Callable[[], Awaitable[object]]) -> str:

@@ -18,6 +18,7 @@ import asyncio
 import logging
 from contextlib import asynccontextmanager, suppress
 from dataclasses import dataclass, field
+from functools import partial
 from math import inf
 from typing import TYPE_CHECKING, NamedTuple
 from zlib import crc32
@@ -145,6 +146,8 @@ class Backups:
         self._listed_at = 0.0
         self._rotten, self._read_at = "", -inf
         """Why the last one that was read back did not come as it was written; and when one did, or was just taken."""
+        self._spoilt: set[str] = set()
+        """The keys of all that did not, and of the one that is being read."""
         self._outlived: set[Id] = set()
         """Who had gone before my last snapshot: another would not tell of their removal, if that one does not."""
         self._stocked, self._emptied = False, False
@@ -220,7 +223,7 @@ class Backups:
             self._fail(trouble)
             self._receipts.answer(receipt, trouble)
             return self._not_before - self.world.now()
-        self._receipts.answer(receipt, outcome)
+        self._receipts.answer(receipt, Unavailable(self._rotten) if self._is_spoilt(outcome.snapshot) else outcome)
         newest = self._newest(view)
         last = since(newest, self._checked_at(newest), self._now())
         wait = self._after(last) - self._now() if last is not None else 0.0
@@ -240,9 +243,8 @@ class Backups:
             or self._abroad
         ):
             return None
-        registered = view.generation > 0 and view.disk is not None and view.disk.stamp.registry_id != ""
         able = view.serving or (self._wanted and view.mine is not None)
-        return view if able and registered and isinstance(view.o.process, Running) else None
+        return view if able and _is_registered(view) and isinstance(view.o.process, Running) else None
 
     async def _due(self, view: View, *, asked: bool) -> SnapshotOutcome:
         mine = self._owns(view)
@@ -338,6 +340,7 @@ class Backups:
     async def _read_back(self, snapshot: Snapshot) -> None:
         """Learn whether the store gives it back as it was written, at the pace at which it has to take one."""
         patience = self.patience(snapshot.stored_size)
+        self._spoilt.add(snapshot.key)
         try:
             async with asyncio.timeout(patience):
                 why = "" if await self.world.archive.holds(snapshot) else "it is not as it was written"
@@ -349,7 +352,11 @@ class Backups:
         if why:
             log.warning("%s", self._rotten, extra={"event": "snapshot.rotten"})
         else:
+            self._spoilt.discard(snapshot.key)
             self._read_at = self.world.now()
+
+    def _is_spoilt(self, snapshot: Snapshot | None) -> bool:
+        return snapshot is not None and snapshot.key in self._spoilt
 
     def _unchanged(self, newest: Snapshot, at: float) -> SnapshotOutcome:
         if self._checked is None or self._checked[0] != newest.key:
@@ -461,14 +468,19 @@ class Backups:
     def _expired(self) -> tuple[Snapshot, ...]:
         """By the last look; none while the registry is not known, which may name what is restored from. Those of a
         later generation than mine are not mine to judge, and would pass for my newest. None either while
-        the newest cannot be read back: an older one may be the last that can."""
+        the newest cannot be read back: an older one may be the last that can. One that could not takes the place of
+        no sound one."""
         view = self._last
         if self._listed is None or view is None or view.registry is None or self._rotten:
             return ()
         ours = own(self._listed, view.registry)  # it may have been listed while the registry was not known
         mine = [snapshot for snapshot in ours.snapshots if snapshot.generation <= view.generation]
         reading = restored_from(view) | self._listed.reading
-        return expired(mine, self.retention, self._now(), reading, view.registry.charters)
+        among = partial(
+            expired, policy=self.retention, now=self._now(), reading=reading, charters=view.registry.charters
+        )
+        needless = among([snapshot for snapshot in mine if not self._is_spoilt(snapshot)])
+        return tuple(snapshot for snapshot in among(mine) if snapshot in needless or self._is_spoilt(snapshot))
 
     # ------------------------------------------------------------ the last one
 
@@ -567,8 +579,16 @@ class Backups:
         # alone: earlier, the one node with a wrong key would lock all the others out, and stay the owner.
         if self._locked and self._last is not None and _ends(self._last.o):
             return True
-        barred = self._abroad or (self._last is not None and (self._last.unshared or self._last.disk is None))
-        return barred or (self._failures >= TIRED and self._failed_lately)
+        return self._is_barred or (self._failures >= TIRED and self._failed_lately)
+
+    @property
+    def _is_barred(self) -> bool:
+        """Whether none is even tried here, so that no failure would make another the owner."""
+        view = self._last
+        unable = view is not None and (
+            view.unshared or view.disk is None or (view.serving and not _is_registered(view))
+        )
+        return self._abroad or unable
 
     @property
     def _failed_lately(self) -> bool:
@@ -611,6 +631,10 @@ class Backups:
         last = since(newest, self._checked_at(newest), now)
         return float(round(self.world.now() - (now - last))) if last is not None else None
 
+    def unreadable(self) -> bool:
+        """Whether the newest snapshot was read back in vain, or is being read."""
+        return self._last is not None and self._is_spoilt(self._newest(self._last))
+
     def alarms(self) -> tuple[str, ...]:
         """What a person should know of them."""
         view = self._view()
@@ -643,6 +667,8 @@ class Backups:
             raise Unavailable(f"the store did not list its snapshots within {LOOK:.0f} s") from None
         self._listed = ours
         self._listed_at, self._emptied = self.world.now(), False
+        if ours.snapshots and ours.snapshots[-1].by != self.world.me:
+            self._untidy = ""  # who has taken that one deletes, and tells if it cannot
 
     def _newest(self, view: View) -> Snapshot | None:
         """Of my own cluster: a list that was made while the registry was not known may hold another's."""
@@ -654,14 +680,18 @@ class Backups:
         return self._checked[1] if same and self._checked is not None else None
 
     def _missed(self) -> float:
-        """Seconds since a snapshot was last taken or found needless, if two have come due meanwhile; else 0."""
+        """Seconds since a snapshot was last taken or found needless, if two have come due meanwhile; else 0.
+
+        What another owner has found needless before I began, I cannot know: it is given its time from then on.
+        """
         view = self._view()
         if view is None or self._listed is None or not self.schedule.on:
             return 0.0
         newest, now = self._newest(view), self._now()
         begun = self._begun[1] if self._begun is not None else now
         last = since(newest, self._checked_at(newest), now) or begun
-        return now - last if overdue(last, now, self._after) else 0.0
+        watched = last if self._owner(view) in {"", self.world.me} else max(last, begun)
+        return now - last if overdue(watched, now, self._after) else 0.0
 
     def patience(self, size: int) -> float:
         """Seconds that a snapshot of so many bytes may take."""
@@ -691,6 +721,10 @@ class Backups:
 
 def _ends(o: Observation) -> bool:
     return o.intent.stopping_since is not None or o.intent.leaving_since is not None
+
+
+def _is_registered(view: View) -> bool:
+    return view.generation > 0 and view.disk is not None and view.disk.stamp.registry_id != ""
 
 
 def restored_from(view: View) -> frozenset[str]:

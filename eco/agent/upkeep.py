@@ -70,7 +70,7 @@ class Chores:
             self._full = view.full
         open_ = is_open(self._window, instant(self._world.wall()) or 0.0)
         self._world.care.note(window=open_, saves=backups.schedule.on, saved=backups.saved())
-        self._world.care.note(passed=backups.passed)
+        self._world.care.note(passed=backups.passed, unreadable=backups.unreadable())
         self._alarms.seen(o)
         self._comparing.seen(o)
         self._stirring.seen(o)

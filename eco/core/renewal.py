@@ -76,7 +76,11 @@ def unsaved(view: View, memory: Memory, policy: Policy) -> bool:
     since that is wanted."""
     upkeep = view.o.upkeep
     fresh = upkeep.saved is not None and upkeep.saved > max(memory.setup_since, view.o.now - policy.upgrade_snapshot)
-    return view.upgrading and upkeep.saves and not fresh and not stays_doubted(view)
+    return _needs_way_back(view) and not fresh
+
+
+def _needs_way_back(view: View) -> bool:
+    return view.upgrading and view.o.upkeep.saves and not stays_doubted(view)
 
 
 def turn(view: View, memory: Memory, policy: Policy) -> str:
@@ -148,6 +152,8 @@ def renew(view: View, memory: Memory, policy: Policy, because: str) -> Step | No
         return Hold(f"{told}, {f'after {ticket}' if ticket else 'in its turn'}")
     if memory.unsaved:
         return Hold(f"{told}, once a snapshot is taken")
+    if _needs_way_back(view) and view.o.upkeep.unreadable:  # another at once would only fill the store
+        return Hold(f"{told}, once the newest snapshot has been read back")
     if view.leading and len(view.voters) > 1:
         heir = successor(view)
         if heir is None:

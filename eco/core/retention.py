@@ -3,8 +3,8 @@
 A snapshot stays while any of these says so: it is one of the newest `keep`, whatever its age; it is
 younger than `ttl`, or was the newest that long ago, as a quiet cluster takes none; it stands for one of the last hours,
 days or weeks that are to be represented; it is of a lineage (a generation) that somebody restores from; nobody can tell
-when it was taken; it is one of the last `keep` before a generation that began from other data, or from none: nothing
-later holds what they do. The original operator's snapshots are not ours to delete.
+when it was taken, or that is yet to come; it is one of the last `keep` before a generation that began from other data,
+or from none: nothing later holds what they do. The original operator's snapshots are not ours to delete.
 
 Times are wall clock, of the machines that took the snapshots and of the one that decides, so a clock that
 is wrong can cost old snapshots before their time. It never costs the newest ones, and never more than `MOST`
@@ -64,14 +64,14 @@ def expired(
         return ()
     ours = [snapshot for snapshot in snapshots if not snapshot.original]
     kept = {snapshot.key for snapshot in ours[-max(policy.keep, 1) :]}
-    kept |= _of_lineages(ours, reading) | _representing(ours, policy) | _without_heir(ours, policy.keep, charters)
+    kept |= _of_lineages(ours, reading) | _representing(ours, policy, now) | _without_heir(ours, policy.keep, charters)
     old = [snapshot for snapshot in ours if _old(snapshot, policy.ttl, now)]
     return tuple(snapshot for snapshot in old[:-1] if snapshot.key not in kept)[:MOST]
 
 
 def _old(snapshot: Snapshot, ttl: float, now: float) -> bool:
     taken = instant(snapshot.taken_at)
-    return taken is not None and (not ttl or now - taken > ttl)
+    return taken is not None and taken <= now and (not ttl or now - taken > ttl)
 
 
 def _of_lineages(snapshots: Iterable[Snapshot], reading: Collection[str]) -> set[str]:
@@ -86,12 +86,14 @@ def _without_heir(snapshots: Sequence[Snapshot], keep: int, charters: Iterable[C
     return {key for keys in before for key in keys[-max(keep, 1) :]}
 
 
-def _representing(snapshots: Sequence[Snapshot], policy: Retention) -> set[str]:
-    """The best snapshot of each hour, day and week that is to be represented."""
+def _representing(snapshots: Sequence[Snapshot], policy: Retention, now: float) -> set[str]:
+    """The best snapshot of each hour, day and week that is to be represented. None that is yet to come is among them:
+    what a wrong clock has dated would be of the last ones for years."""
+    past = [snapshot for snapshot in snapshots if _old(snapshot, 0, now)]
     return {
-        *_best_of(snapshots, policy.hourly, lambda taken: taken // HOUR),
-        *_best_of(snapshots, policy.daily, lambda taken: taken // DAY),
-        *_best_of(snapshots, policy.weekly, lambda taken: (taken + MONDAY) // (7 * DAY)),
+        *_best_of(past, policy.hourly, lambda taken: taken // HOUR),
+        *_best_of(past, policy.daily, lambda taken: taken // DAY),
+        *_best_of(past, policy.weekly, lambda taken: (taken + MONDAY) // (7 * DAY)),
     }
 
 

@@ -237,6 +237,8 @@ def _unprepared(view: View, policy: Policy) -> str:
         return ""
     if upkeep.saves and (upkeep.saved is None or view.o.now - upkeep.saved >= policy.upgrade_snapshot):
         return "I2: another version of etcd is started only when a fresh snapshot is there"
+    if upkeep.saves and upkeep.unreadable:
+        return "I2: another version of etcd is started only when the newest snapshot can be read"
     return ""
 
 

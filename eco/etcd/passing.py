@@ -4,7 +4,7 @@ A snapshot is the file of one transaction, and which pages count is known from t
 may pass last; pages of earlier and later transactions lie between them. So one number is kept of every
 page (8 bytes of 4096): a branch's last child, or the main revision of a leaf's last key. At the end they
 lead from the root of bucket `key` to its last key. A page that is none, or only looks like one, does no
-harm: nothing points to it. The children of that bucket's branches are kept, too, to see that each has come as
+harm: nothing points to it. The children of all branches are kept, too, to see that each page of each bucket has come as
 what it should be: etcd streams a page that has rotted like any other, and hashes it as it is.
 
 The root page is kept whole, and as a rule the small buckets lie in it. But when they outgrow a page
@@ -51,6 +51,8 @@ _MAIN = Struct(">Qc")
 """The beginning of a revision."""
 _PAGE_NUMBER = Struct("<Q")
 _IS_LEAF = 1 << 63
+_OTHER_LEAF = 1
+"""The fact of a leaf that does not end in a revision. No branch has it: page 1 is nobody's child."""
 _MOST_LATE = 1 << 15
 _ROOM, _EACH, _KIND = 12 << 20, 180, 2
 _CHILDREN = 1 << 20
@@ -124,24 +126,26 @@ class _Passed:
         """Say what all the pages say. Raises `Corrupt` or `Unavailable`."""
         if len(self._facts) < self.meta.pages:
             raise Corrupt(f"only {len(self._facts)} of its {self.meta.pages} pages came")
+        for name, bucket in Pages(self.meta, self._kept.fetch).buckets().items():
+            self._check(name, bucket)
         pages = Pages(self.meta, self._kept.fetch)
 
         def last(bucket: bytes) -> int:
             (root,) = _PAGE_NUMBER.unpack_from(bucket)
             if root:
-                self._check(root)
                 return self._last(root)
             (leaf,) = pages.leaves(KEY, bucket)
             return revision(leaf.keys[-1]) if leaf.keys else 0
 
         return database(pages, last)
 
-    def _check(self, root: int) -> None:
-        """Every page from `root` on has come as a branch, or as a leaf that ends in a revision."""
-        stack = [root]
+    def _check(self, name: bytes, bucket: bytes) -> None:
+        """Every page of a bucket has come as a branch or a leaf; a leaf of bucket `key` ends in a revision."""
+        (root,) = _PAGE_NUMBER.unpack_from(bucket)
+        stack, amiss = [root] if root else [], {0, _OTHER_LEAF} if name == KEY else {0}
         while stack:
             number = stack.pop()
-            if number >= len(self._facts) or not self._facts[number]:
+            if number >= len(self._facts) or self._facts[number] in amiss:
                 raise self._kept.missing(f"where page {number} should be there is something else")
             stack.extend(self._children.pop(number, ()))
 
@@ -183,11 +187,12 @@ class _Passed:
             elif kind == LEAF:
                 flags, position, length, _ = leaf(view, last)
                 key = last + position
+                fact = _OTHER_LEAF
                 if flags or length not in REVISION_SIZES:
                     self._look(number, view[at:])
                 elif key + _MAIN.size <= end:
                     main, mark = main_of(view, key)
-                    fact = main | _IS_LEAF if mark == b"_" else 0
+                    fact = main | _IS_LEAF if mark == b"_" else fact
                 elif key < at + (further + 1) * size:
                     self._expect(number, number * size + key - at)
             elif kind == BRANCH:
@@ -195,8 +200,7 @@ class _Passed:
                 fact = child & ~_IS_LEAF
                 if length not in REVISION_SIZES:
                     self._look(number, view[at:])
-                else:
-                    self._branches(number, view[at + HEAD.size : last + ELEMENT])
+                self._branches(number, view[at + HEAD.size : last + ELEMENT])
             note(fact)
             number += 1
 
@@ -222,7 +226,7 @@ class _Passed:
                 main, mark = _MAIN.unpack_from(here, offset - begin + len(self._tail))
             else:
                 main, mark = _MAIN.unpack_from(view, offset - begin)
-            self._facts[number] = main | _IS_LEAF if mark == b"_" else 0
+            self._facts[number] = main | _IS_LEAF if mark == b"_" else _OTHER_LEAF
 
     def _look(self, number: int, page: memoryview) -> None:
         """Keep a page that looks as if it were of a small bucket, or a part of the root."""

@@ -220,7 +220,8 @@ class Archive:
             unsure=unsure,
             seal=seal,
         )
-        at, taken = self._now(), await self._taken()
+        taken = await self._taken()
+        at = self._now()  # after every wait: `restore --at` takes it for the moment of the data
         snapshot = Snapshot("", 0, 0)
 
         def key() -> str:

@@ -36,6 +36,7 @@ _READER = re.compile(r"(snapshots/[0-9]{8}/[0-9a-f]{16}-[^/]+)\.reader-([0-9]{8}
 _TIME = "%Y%m%dt%H%M%Sz"
 _HASH = re.compile(r"[0-9a-f]{64}")
 _HASH_SIZE, _SECTOR = 32, 512
+_BEYOND = 1 << 64
 
 
 SEALED = 2
@@ -163,6 +164,8 @@ def _flaw(manifest: Manifest, cluster: str) -> str:
         return "describes nothing that was ever taken"
     if min(manifest.term, manifest.unsure) < 0:
         return "has a raft term, or a number of entries, below 0"
+    if any(isinstance(value, int) and value >= _BEYOND for value in asdict(manifest).values()):
+        return "has a number beyond 64 bits"
     if manifest.raw_size <= _HASH_SIZE or manifest.raw_size % _SECTOR != _HASH_SIZE:
         return f"gives a size, {manifest.raw_size} bytes, that no snapshot of etcd has"
     if not (_HASH.fullmatch(manifest.raw_sha256) and _HASH.fullmatch(manifest.stored_sha256)):

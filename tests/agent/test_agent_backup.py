@@ -440,8 +440,42 @@ async def test_none_is_deleted_for_one_that_cannot_be_read_back(site: Site) -> N
 
     stage.store.__class__ = MemoryStore
     await later(stage, index=1)
-    assert await stage.taken() == [45, 46]
+    assert await stage.taken() == [41, 45, 46], "45 could not be read, and does not tell how things stood an hour ago"
     assert stage.backups.alarms() == ()
+    await later(stage, index=1)
+    assert await stage.taken() == [46, 47]
+
+
+async def test_those_that_could_not_be_read_back_do_not_count_among_the_newest_that_are_kept(site: Site) -> None:
+    stage = Stage(site, keep=Retention(ttl=HOUR, keep=3))
+    await stage.turn()
+    await later(stage, index=1)
+    stage.store.__class__ = Grudging
+    stage.time.passed += READ_BACK
+    for _ in range(4):
+        await later(stage, index=1)
+
+    stage.store.__class__ = MemoryStore
+    await later(stage, index=1)
+
+    assert await stage.taken() == [41, 42, 45, 46, 47]
+
+
+async def test_the_newest_is_no_way_back_while_it_is_read_nor_after_that_has_failed(stage: Stage) -> None:
+    meanwhile: list[bool] = []
+    read_slowly(stage, lambda: meanwhile.append(stage.backups.unreadable()))
+    await stage.turn()
+    assert (meanwhile, stage.backups.unreadable()) == ([True], False)
+
+    other = Grudging()
+    keep_in(stage, other)
+    stage.time.passed += READ_BACK
+    await stage.turn()
+    assert stage.backups.unreadable()
+
+    other.__class__ = MemoryStore  # type: ignore[assignment]
+    await later(stage)
+    assert not stage.backups.unreadable()
 
 
 class Endless(MemoryStore):
@@ -468,7 +502,7 @@ async def test_nor_for_one_that_does_not_come_back_in_time(site: Site) -> None:
 
 
 async def test_nor_is_one_deleted_by_another_node_that_is_asked_for_a_snapshot(site: Site) -> None:
-    """It is what a person tries who has seen the alarm."""
+    """It is what a person tries who has seen the alarm, and who must not be told that all is well."""
     owner, other = (Stage(site, me, keep=Retention(ttl=HOUR, keep=1)) for me in "ac")
     await owner.turn()
     owner.store.__class__ = Grudging
@@ -479,7 +513,8 @@ async def test_nor_is_one_deleted_by_another_node_that_is_asked_for_a_snapshot(s
     keep_in(other, owner.store)
 
     async with other.running():
-        await ask(other)
+        with pytest.raises(Unavailable, match="cannot be read back"):
+            await ask(other)
 
     assert await owner.taken() == [41, 42, 43, 44, 45, 46]
 
@@ -511,6 +546,42 @@ async def test_a_quiet_cluster_replaces_what_cannot_be_read_once_a_day_and_sees_
     await later(stage)
     assert await stage.taken() == [41, 41]
     assert stage.backups.alarms() == ()
+
+
+async def test_who_begins_in_a_quiet_cluster_gives_the_owner_its_time(site: Site) -> None:
+    """That the owner has found the newest to hold everything for days is known to the owner alone."""
+    owner, other = (Stage(site, me) for me in "ac")
+    await owner.turn()
+    keep_in(other, owner.store)
+    other.time.passed, other.etcd.index = 72 * HOUR, 42
+
+    await other.turn()
+    assert other.backups.alarms() == ()
+
+    other.time.passed += 2 * HOUR
+    await other.turn()
+    assert "nobody has taken another" in "".join(other.backups.alarms())
+
+
+async def test_who_could_not_delete_says_so_until_another_takes_them(site: Site) -> None:
+    class Hoarding(MemoryStore):
+        async def delete(self, key: str) -> None:
+            raise Unavailable(f"{key} stays")
+
+    former, owner = (Stage(site, me, keep=THE_NEWEST) for me in "ac")
+    await former.turn()
+    former.store.__class__ = Hoarding
+    await later(former, index=1)
+    assert "cannot be deleted" in "".join(former.backups.alarms())
+    former.store.__class__ = MemoryStore
+    keep_in(owner, former.store)
+
+    for stage in (owner, former):
+        stage.time.passed, stage.etcd.index = 3 * HOUR, 50
+        await stage.turn(stage.look(names="ac", leader="a"))
+
+    assert await former.taken() == [50]
+    assert former.backups.alarms() == ()
 
 
 async def test_a_weekly_one_that_is_gone_is_replaced_within_the_hour(site: Site) -> None:

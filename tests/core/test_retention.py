@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from datetime import UTC, datetime
 
+import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 from msgspec.structs import replace
@@ -134,6 +135,16 @@ def test_classes_thin_out_what_the_ttl_lets_go() -> None:
 
 def test_classes_alone_decide_without_a_ttl() -> None:
     assert ages(half_hourly(10), Retention(ttl=0, keep=1, daily=2)) == [12.5, 0.0]
+
+
+@pytest.mark.parametrize("ttl", [0.0, HOUR])
+def test_what_a_wrong_clock_has_dated_years_ahead_stays_and_stands_for_no_day(ttl: float) -> None:
+    wrong = [taken(NOW + (3650 + n) * DAY, index=n + 1) for n in range(3)]
+
+    left = ages([*wrong, *half_hourly(10)], Retention(ttl=ttl, keep=1, daily=3))
+
+    assert len([age for age in left if age < 0]) == 3
+    assert [age for age in left if age > 2] == [36.5, 12.5]
 
 
 def test_without_ttl_and_classes_everything_is_kept() -> None:

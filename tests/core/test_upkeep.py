@@ -332,6 +332,17 @@ def test_another_version_of_etcd_is_started_after_a_snapshot() -> None:
         assert isinstance(settled(o).step, Restart)
 
 
+def test_a_snapshot_that_cannot_be_read_is_no_way_back_and_calls_for_no_other() -> None:
+    o = upgraded(NOW - 60)
+    o = replace(o, upkeep=replace(o.upkeep, unreadable=True))
+
+    decision = settled(o)
+
+    assert decision.because.endswith("once the newest snapshot has been read back")
+    assert not decision.memory.unsaved
+    assert vet(Restart("", renews=True), View(o), Memory(), POLICY).startswith("I2")
+
+
 def test_another_version_of_etcd_is_not_started_in_a_cluster_with_an_alarm() -> None:
     o = upgraded(NOW - 60, "memberID:1 alarm:CORRUPT ")
     assert isinstance(settled(o).step, Hold)

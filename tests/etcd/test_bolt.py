@@ -388,6 +388,20 @@ def test_a_page_beside_the_way_that_is_lost_does_not_pass(tmp_path: Path) -> Non
         passed(raw[: 2 * 4096] + bytes(4096) + raw[3 * 4096 :])
 
 
+@pytest.mark.parametrize("name", [number(7), b"seventeen-letters", b"x"], ids=["lease", "as long as a revision", "x"])
+@pytest.mark.parametrize("lost", [2, 3, 4])
+def test_nor_does_one_of_another_bucket(name: bytes, lost: int, tmp_path: Path) -> None:
+    """A restore looks at all of them: such a snapshot would be of no use, and take the place of sound ones."""
+    file, after = File(), name[:-1] + b"z"
+    root = file.put_branch([(name, file.put_leaf([(name, b"v")])), (after, file.put_leaf([(after, b"v")]))])
+    file.put_root({b"key": inline(keys(2)), b"meta": inline(facts()), b"lease": elsewhere(root)})
+    raw = file.raw()
+    assert passed(raw) == check(file.save(tmp_path / "db"))
+
+    with pytest.raises(Corrupt, match=f"where page {lost} should be"):
+        passed(raw[: lost * 4096] + bytes(4096) + raw[(lost + 1) * 4096 :])
+
+
 def test_damage_beside_the_way_is_seen_by_the_check_alone(tmp_path: Path) -> None:
     for broken in (keys(3, 2), keys(2, 5), [(b"odd", b"")], [(revision(2), b"", BUCKET)], []):
         file = small()

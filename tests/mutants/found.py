@@ -40,7 +40,7 @@ FOUND = (
     mutant(
         "found: snapshots are left to a node without the store",
         "eco/agent/backup.py",
-        "return barred or (",
+        "return self._is_barred or (",
         "return (",
         f"{MISTAKES}a_node_without_its_store_makes_no_registry_of_its_own_and_the_others_take_the_snapshots",
     ),
@@ -496,7 +496,7 @@ FOUND = (
     mutant(
         "found: a lost page passes into a snapshot",
         "eco/etcd/passing.py",
-        "self._check(root)",
+        "self._check(name, bucket)",
         "pass",
         "tests/etcd/test_bolt.py::test_a_page_beside_the_way_that_is_lost_does_not_pass",
     ),
@@ -977,8 +977,8 @@ FOUND = (
     mutant(
         "found: who cannot read its disk keeps the snapshots",
         "eco/agent/backup.py",
-        " or self._last.disk is None",
-        "",
+        "return self._abroad or unable",
+        "return self._abroad or (unable and view.disk is not None)",
         "tests/sim/test_newest_snapshots.py::test_another_takes_the_snapshots_of_who_cannot_read_its_data_directory",
     ),
     mutant(

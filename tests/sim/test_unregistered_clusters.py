@@ -92,3 +92,18 @@ def test_the_way_out_of_lost_charters_leads_out_for_a_cluster_that_was_adopted()
         await stage.until(healthy("abc"), WELL, "begun anew")
 
     told("abc", story, loses=True)
+
+
+@pytest.mark.parametrize("name", "abc")
+def test_an_adopted_cluster_has_its_first_snapshot_at_once_whoever_lacks_the_store(name: str) -> None:
+    """Such a node is never registered, tries none and so fails at none."""
+
+    async def story(stage: Stage) -> None:
+        forget_eco(stage)
+        stage.store.cut = {name}
+        for machine in stage.machines.values():
+            machine.supervise()
+
+        await stage.until(lambda _: any(key.endswith(".db.zst") for key in stage.store.objects), WELL, "saved")
+
+    told("abc", story, loses=True)

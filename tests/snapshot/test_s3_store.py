@@ -270,6 +270,31 @@ class S3UnderFaults:
             await hasty.list("")
         await hasty.close()
 
+    async def test_a_small_snapshot_has_as_much_time_as_a_part_of_a_large_one(self, place: Place, proxy: Proxy) -> None:
+        class Hasty(PatientStore):
+            pass
+
+        store = Place(Hasty, place.settings, place.base).open()
+        await store.create("k/record", b"")
+        Hasty.deadline = 0.1
+        proxy.faults.append(Fault("PUT", delay=0.5, about="k/small"))
+
+        assert await store.upload(parts(b"data"), lambda: "k/small")
+        await store.close()
+
+    async def test_the_snapshot_alone_is_of_the_storage_class(self, place: Place, server: Server, proxy: Proxy) -> None:
+        """Of what lies aside for seconds, a month would be paid."""
+        store = Place(PatientStore, {**place.settings, "storage-class": "STANDARD_IA"}, place.base).open()
+        proxy.faults.append(Fault("DELETE", 403, "AccessDenied", about=".uploads/"))
+        proxy.faults.append(Fault("DELETE", 403, "AccessDenied", about=".uploads/"))
+
+        assert await store.upload(parts(body("data", PART)), lambda: "k/a")
+        await store.close()
+
+        listed = (await server.ask("list_objects_v2", Bucket=place.settings["bucket"]))["Contents"]
+        classes = {each["Key"].partition("/")[0]: each["StorageClass"] for each in listed}
+        assert (classes[".uploads"], classes["k"]) == ("STANDARD", "STANDARD_IA")
+
     async def test_every_right_that_is_missing_is_named_before_it_is_needed(
         self, place: Place, proxy: Proxy, server: Server
     ) -> None:

@@ -87,6 +87,8 @@ def test_any_node_gives_a_name_that_is_ours_and_a_key(by: str) -> None:
         ("raw_sha256", ""),
         ("raw_sha256", "A" * 64),
         ("stored_size", 0),
+        ("stored_size", 10**400),
+        ("consistent_index", 1 << 64),
         ("stored_sha256", "x" * 64),
         ("members", "a"),
         ("etcd_version", None),

@@ -87,6 +87,19 @@ async def test_the_same_second_gives_two_names(vault: Vault, taken: Taken) -> No
     assert (await vault.archive.look()).snapshots == (first, second, third)
 
 
+async def test_its_time_is_not_from_before_the_wait_for_a_slow_store(taken: Taken) -> None:
+    """What is written meanwhile is in it, and `restore --at` would give that."""
+
+    class Slow(MemoryStore):
+        async def list(self, prefix: str) -> tuple[str, ...]:
+            vault.now += timedelta(seconds=4)
+            return await super().list(prefix)
+
+    vault = Vault(Slow())
+
+    assert (await vault.save(taken.raw)).taken_at == (AT + timedelta(seconds=4)).isoformat(timespec="milliseconds")
+
+
 async def test_a_name_that_only_a_manifest_has_is_taken_too(vault: Vault, taken: Taken) -> None:
     first = await vault.save(taken.raw)
     del vault.store.objects[f"prod/{first.key}"]
