@@ -160,7 +160,9 @@ class Looker:
             _instead({}) if served else self._probes(disk, registry, known + struck, deadline),
             _instead(NOT_ASKED) if served else self._snapshots(disk, registry, peers, deadline),
         )
-        self.world.restoring.reconsider({name for name, r in peers.items() if isinstance(r, Known) and r.value.lends})
+        lenders = {name for name, r in peers.items() if isinstance(r, Known) and r.value.lends}
+        stored = {s.key for s in archive.value.snapshots if not s.original} if isinstance(archive, Known) else None
+        self.world.restoring.reconsider(lenders, stored)
         process, work = self.world.child.look(), self.world.restoring.work
         if isinstance(process, Running):
             process = replace(process, answered=process.pid == self._outgrown)

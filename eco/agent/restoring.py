@@ -26,6 +26,7 @@ from typing import TYPE_CHECKING, Protocol, TypeAlias, TypeVar
 from msgspec import Struct
 from msgspec.structs import replace
 
+from eco.core.loans import CONSIDERED
 from eco.core.model import DATABASE, MEMBER, Restored, Snapshot, Work
 from eco.errors import Corrupt, RecordsOnly, Refused, Unavailable
 from eco.etcd import bolt
@@ -203,8 +204,10 @@ class Restoring:
         self._failures = 0
         self._lenders: set[str] = set()
         """The peers that offered a database at the last look."""
+        self._listed: set[str] = set()
+        """The keys of the snapshots, as they were last known."""
         self._in_vain: set[str] = set()
-        """Those that did so when my log was tried."""
+        """Those of both that were there when my log was tried."""
 
     @property
     def work(self) -> Work:
@@ -213,12 +216,18 @@ class Restoring:
             self._work = replace(self._work, busy=False, stage="", fraction=0.0)
         elif self._task is not None and self._task.done():
             self._task.result()
-        return replace(self._work, untried=not self._lenders <= self._in_vain)
+        considered = tuple(sorted(self._listed & self._in_vain)[-CONSIDERED:])
+        return replace(self._work, untried=not self._helps <= self._in_vain, considered=considered)
 
-    def reconsider(self, lenders: set[str]) -> None:
-        """Let my log count again where one of these peers, who have databases, was away when it gave nothing."""
-        self._lenders = lenders
-        if not lenders <= self._in_vain:
+    @property
+    def _helps(self) -> set[str]:
+        return self._lenders | self._listed
+
+    def reconsider(self, lenders: set[str], snapshots: set[str] | None = None) -> None:
+        """Let my log count again where one of these peers, who have databases, was away when it gave nothing; or one of
+        the `snapshots`, by their keys, where those are known."""
+        self._lenders, self._listed = lenders, self._listed if snapshots is None else snapshots
+        if not self._helps <= self._in_vain:
             self._work = replace(self._work, hopeless={k: v for k, v in self._work.hopeless.items() if k != MEMBER})
 
     async def begin(self, job: Job) -> None:
@@ -227,7 +236,7 @@ class Restoring:
             return
         await self._clear(job.side.number, job.side.source)
         self._work = replace(self._work, spares=tuple(snapshot.key for snapshot in job.spares or ()))
-        self._job, self._task = job, asyncio.create_task(self._run(job, self._lenders))
+        self._job, self._task = job, asyncio.create_task(self._run(job, self._helps))
 
     async def lend(self, number: int, whose: Id, save: Callable[..., Awaitable[Snapshot]], *, whole: bool) -> None:
         """Instead of any job, `save` the database of my member as `Archive.save` does, for the claim `number`: as it
@@ -275,8 +284,8 @@ class Restoring:
         extracted = await self._tools.extract(member, self._data.scratch(), self._tell)
         return None if extracted.db == member / DATABASE else extracted.db
 
-    async def _run(self, job: Job, lenders: set[str]) -> None:
-        tried = lenders if job.side.source == MEMBER else set()
+    async def _run(self, job: Job, helps: set[str]) -> None:
+        tried = helps if job.side.source == MEMBER else set()
         try:
             await self._make(job)
         except Corrupt as fault:

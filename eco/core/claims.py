@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING
 from eco.core.apart import strays
 from eco.core.breaches import passing, watch_for_originals
 from eco.core.forks import fork
+from eco.core.loans import uninformed
 from eco.core.model import BEING_LISTED, MEMBER, DataSet, Holding, Medium, Presence
 from eco.core.outsiders import (
     is_witness,
@@ -96,6 +97,7 @@ def obstacle_to_source(view: View, memory: Memory, policy: Policy) -> str:
         or _sign_of_life(view, memory, policy)
         or _earlier(view)
         or _unread(view, memory, policy)
+        or _uninformed(view, memory, policy)
         or _unread_asides(view, memory, policy)
         or _forced_beside(view)
         or _rolled_back(view)
@@ -499,6 +501,16 @@ def _unread(view: View, memory: Memory, policy: Policy) -> str:
     if (savers := view.savers) and not order and not complete(view, memory):
         return f"awaiting the snapshot that {listed(savers)} is storing"
     return unusable(view, order)
+
+
+def _uninformed(view: View, memory: Memory, policy: Policy) -> str:
+    """A snapshot that turns up late may be the very database that a longer log has lacked."""
+    impatient = not policy.recovery_waits and leaderless(view, memory) >= policy.recovery_patience
+    if impatient or ordered(view) or not (late := uninformed(view)):
+        return ""
+    name, key = min(late.items())
+    way_out = f"if that lasts, see to its store, or stop eco there and give its data up: eco recover --lost {name}"
+    return f"awaiting {name}, whose log may go on from {key}, which it has not seen yet; {way_out}"
 
 
 def leaderless(view: View, memory: Memory) -> float:

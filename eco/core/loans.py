@@ -9,7 +9,8 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from eco.core.model import MEMBER, DataSet, Loan, Snapshot, Verdict
-from eco.core.survivors import archive_of, beyond, data_sets, last_entry
+from eco.core.schedule import newest_of
+from eco.core.survivors import archive_of, best, beyond, data_sets, last_entry, usable_snapshots
 
 if TYPE_CHECKING:
     from eco.core.model import Report
@@ -17,6 +18,8 @@ if TYPE_CHECKING:
 
 SPARES = 3
 """Snapshots that are tried in place of a database that is garbage."""
+CONSIDERED = 8
+"""Snapshots of which a node tells that it has known them when its log was tried."""
 
 
 def preceding(view: View, log: DataSet) -> tuple[Snapshot, ...] | None:
@@ -30,6 +33,20 @@ def preceding(view: View, log: DataSet) -> tuple[Snapshot, ...] | None:
         ours = [s for s in ours if s.cluster_id in ("", charter.cluster_id)]
     lent = {key for report in view.reports.values() for key in report.lent}
     return tuple(s for place, s in enumerate(ours) if place < SPARES or s.key in lent)
+
+
+def uninformed(view: View) -> dict[str, str]:
+    """The peers whose logs have given less than they hold, and were tried before they knew the best snapshot of their
+    generation, with its key. They try again as soon as they see it."""
+    source, found = best(view), {}
+    for name, report in sorted(view.reports.items()):
+        spare, known = newest_of(usable_snapshots(view), report.generation), report.considered
+        if known is None or spare is None or source is None or source.generation > report.generation:
+            continue
+        untold = len(known) >= CONSIDERED and spare.key < min(known)
+        if spare.key not in (*known, *report.condemned) and not untold and not view.is_alien(report):
+            found[name] = spare.key
+    return found
 
 
 def _loans(view: View, log: DataSet) -> dict[DataSet, Loan]:

@@ -626,7 +626,8 @@ class Work(Struct, frozen=True):
     `gave` has the term and index of the last entry that came of a data set, where its log promised more.
     `borrows` is the database that the source awaits, since `asked_at`, as the snapshots `spares` did not do; `lent` are
     the keys under which mine was stored for another's log, "" where it cannot be; `whole` is as in the last `Loan` that
-    I have begun. `untried`: a peer offers a database, and was away when my log was tried.
+    I have begun. `untried`: a peer offers a database, or the store a snapshot, and did not when my log was tried.
+    `considered` are the last keys of the snapshots that were known then.
     """
 
     number: int = 0
@@ -644,9 +645,10 @@ class Work(Struct, frozen=True):
     lent: tuple[str, ...] = ()
     whole: bool = False
     untried: bool = False
+    considered: tuple[str, ...] = ()
 
     def may_better(self, side: Side, restored: Restored) -> bool:
-        """Whether my log may give more than was made ready of it, as a lender has come since."""
+        """Whether my log may give more than was made ready of it, as a lender or a snapshot has come since."""
         return self.untried and side.source == MEMBER and restored.dropped != ""
 
     @property
@@ -965,6 +967,8 @@ class Report(Struct, frozen=True):
     """Its data is frozen or cannot be started, and it would store the database for such a log."""
     lent: tuple[str, ...] = ()
     """The snapshots as which it has done so, for this claim."""
+    considered: tuple[str, ...] | None = None
+    """Where its log has given less than it holds: as `Work.considered`."""
     dropped: tuple[Id, ...] = ()
     """The former members, on record or named by a peer, whose removal its database had applied when last read;
     all such members while it cannot ask the store."""

@@ -255,6 +255,7 @@ def _report(o: Observation, d: Decision, holding: Holding, *, volume: str, waiti
     side = stamp.side if stamp else None
     work = o.work if o.work.number == (side.number if side else view.next_number) else Work()
     offer = offered(disk, o.work, side.number) if disk and side else disk
+    shortened = offer is not None and disk is not None and offer.last_index < disk.last_index
     return Report(
         name=o.me,
         incarnation=stamp.incarnation if stamp else "",
@@ -276,7 +277,7 @@ def _report(o: Observation, d: Decision, holding: Holding, *, volume: str, waiti
         volume=volume,
         last_term=offer.last_term if offer else 0,
         last_index=max(offer.last_index if offer else 0, mine.raft_index if mine else 0),
-        shortened=offer is not None and disk is not None and offer.last_index < disk.last_index,
+        shortened=shortened,
         committed=disk.committed if disk else 0,
         serving=serving,
         is_learner=mine is not None and mine.is_learner,
@@ -322,6 +323,7 @@ def _report(o: Observation, d: Decision, holding: Holding, *, volume: str, waiti
         borrows=work.borrows,
         lends=view.lends,
         lent=view.lent,
+        considered=work.considered if shortened else None,
         dropped=view.dropped,
         forced=view.forced,
         barred=view.barred if holding is Holding.DAMAGED else "",

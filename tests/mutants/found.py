@@ -1334,7 +1334,7 @@ FOUND = (
     mutant(
         "found: a log that gave nothing is never tried again",
         "eco/agent/restoring.py",
-        "not lenders <= self._in_vain:",
+        "not self._helps <= self._in_vain:",
         "False:",
         "tests/sim/test_lent_databases.py::test_a_log_that_was_given_up_is_tried_again_when_somebody_comes_who_has_a_database",
     ),

@@ -585,6 +585,61 @@ def test_a_log_that_was_given_up_is_tried_again_when_somebody_comes_who_has_a_da
     told("abcd", story)
 
 
+async def given_up_for_want_of_a_snapshot(stage: Stage) -> tuple[Machine, dict[str, bytes]]:
+    """One log is all that is left, without its database; gives its holder, and the snapshots, which are not there."""
+    await stage.for_seconds(100)
+    holder = stage.machines["c"]
+    saved = {key: stage.store.objects.pop(key) for key in sorted(stage.store.objects) if "/snapshots/" in key}
+    stage.store.upload = 10 * LONG
+    await stage.for_seconds(10)
+    for machine in stage.machines.values():
+        machine.lose_power()
+    files = holder.volume.files
+    assert files is not None
+    files.unstartable = files.rotten = files.baseless = True
+    wipe(stage.machines["a"])
+    wipe(stage.machines["b"])
+    stage.store.upload = 0
+    for machine in stage.machines.values():
+        machine.power_on()
+    await stage.until(lambda _: "nothing is left" in said(holder), WELL, "given up")
+    return holder, saved
+
+
+@pytest.mark.parametrize("late", [0, 60])
+def test_a_log_that_was_given_up_goes_on_from_a_snapshot_that_is_brought_afterwards(late: float) -> None:
+    """Also where another node sees it first (seed 20270106429)."""
+
+    async def story(stage: Stage) -> None:
+        holder, saved = await given_up_for_want_of_a_snapshot(stage)
+        if late:
+            stage.store.cut.add(holder.name)
+
+        stage.store.objects |= saved
+
+        await stage.for_seconds(late)
+        assert ("awaiting c, whose log may go on from" in stage.scene()) is bool(late)
+        stage.store.heal()
+        await stage.until(founded(2), WELL, "founded")
+        assert (stage.judge.charters[2].by, stage.judge.charters[2].source) == (holder.name, MEMBER)
+
+    told("abc", story)
+
+
+def test_who_never_sees_that_snapshot_is_not_awaited_for_ever_where_availability_comes_first() -> None:
+    async def story(stage: Stage) -> None:
+        holder, saved = await given_up_for_want_of_a_snapshot(stage)
+        stage.store.cut.add(holder.name)
+        stage.judge.obeying = True
+
+        stage.store.objects |= saved
+
+        await stage.until(founded(2), AVAILABLE.recovery_patience + WELL, "founded")
+        assert stage.judge.charters[2].loss is not None
+
+    told("abc", story, policy=AVAILABLE, loses=True)
+
+
 @pytest.mark.parametrize("reboots", [False, True])
 def test_a_log_that_gave_only_its_outdated_database_is_tried_again_for_a_lender(*, reboots: bool) -> None:
     async def story(stage: Stage) -> None:
