@@ -226,7 +226,8 @@ class Restoring:
     def reconsider(self, lenders: set[str], snapshots: set[str] | None = None) -> None:
         """Let my log count again where one of these peers, who have databases, was away when it gave nothing; or one of
         the `snapshots`, by their keys, where those are known."""
-        self._lenders, self._listed = lenders, self._listed if snapshots is None else snapshots
+        self._lenders = lenders
+        self._listed = self._listed if snapshots is None else snapshots
         if not self._helps <= self._in_vain:
             self._work = replace(self._work, hopeless={k: v for k, v in self._work.hopeless.items() if k != MEMBER})
 

@@ -55,6 +55,10 @@ OTHER_DATA = "whose disk holds the data of another: put the right one back"
 NAMELESS = "whose data has lost its stamp and its log: it counts, but may not be all that this voter held"
 COPIES = "most voters have other addresses, as copies would whose originals still serve"
 ORIGINAL = "my member had another address, and still gives signs of life: this machine may be a copy of one that serves"
+SHADOWED = (
+    "whose agent runs none: if it is an etcd, its data may be newer than what is frozen, so restart eco there with the"
+    " directory of that etcd as etcd.data-dir; else stop it"
+)
 TWICE = "could found the same number in another copy of the store"
 RELAPSES, RELAPSE = 4, 600.0
 """So many generations within so many seconds are enough, where the founder's data is damaged again."""
@@ -210,7 +214,8 @@ def _unfrozen(view: View) -> str:
 
 def _answering(view: View) -> str:
     """A data set that is called lost may still be open in an etcd that nobody knows of. An agent that says so can ask;
-    of a machine that a person gives up nobody expects an answer, but one that comes proves the word wrong."""
+    of a machine that a person gives up nobody expects an answer, but one that comes proves the word wrong. So does one
+    beside frozen data."""
     everyone = [v for voters in view.voter_sets for v in voters]
     spoken = {v.name for v in everyone if view.evidence(v) in {Evidence.WIPED, Evidence.DAMAGED}}
     for name in sorted(spoken | {v.name for v in everyone if view.belied(v)}):
@@ -219,7 +224,8 @@ def _answering(view: View) -> str:
                 return f"cannot tell whether an etcd runs on {name}: {because}"
             case Known(True):
                 return f"something answers on an etcd port of {name}, whose data is said to be lost: stop it there"
-    return ""
+    shadowed = sorted(v.name for v in everyone if view.is_shadowed(v))
+    return f"something answers on an etcd port of {shadowed[0]}, {SHADOWED}" if shadowed else ""
 
 
 def _late(view: View, memory: Memory, policy: Policy) -> str:

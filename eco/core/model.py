@@ -1021,7 +1021,7 @@ class Observation(Struct, frozen=True):
     `instance` is me as last listed: it outlives the provider, so that its silence does not blind
     a node whose job is to start its etcd. `peers` holds every other listed instance by name, and while no
     quorum serves the voters that answer although the provider omits them.
-    `probes` (asked only while there is no charter) tells for each listed instance, me too, whether
+    `probes` (asked before a birth or a claim) tells for each listed instance, me too, whether
     anything answers on its client or peer port. `mine` is my etcd's view; `theirs` is the newest
     generation's cluster as a serving peer
     shows it, fetched when my own etcd does not serve.

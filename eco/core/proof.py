@@ -252,6 +252,8 @@ def _in_force(view: View, memory: Memory, policy: Policy) -> str:
         return "I4: an etcd may run where the data is said to be lost"
     if any(view.belied(v) for v in everyone):
         return "I4: an etcd answers where a person says that the data is lost"
+    if any(view.is_shadowed(v) for v in everyone):
+        return "I4: an etcd answers beside frozen data, which may be a copy of its own"
     watched = memory.watched(view.o.now)
     if watched < (policy.alive_watch if passing(view) else watch_for_originals(view, memory, policy)):
         return "I4: deleted pods or the originals of copies may run on: the registry was not watched for long enough"

@@ -901,6 +901,11 @@ class View:
         """A person has given this voter up, and something answers on its etcd ports."""
         return self.given_up(voter) and self.o.probes.get(voter.name) == Known(True)
 
+    def is_shadowed(self, voter: Voter) -> bool:
+        """This voter has frozen its data, and something answers on its etcd ports: what is frozen may be a copy of the
+        directory that an etcd works on, which an earlier agent has left running."""
+        return self.frozen(voter) and self.o.probes.get(voter.name) == Known(True)
+
     def frozen(self, voter: Voter) -> bool:
         """Whether this voter's agent has pledged itself for the next number, and has read its log since. The pledge of
         a founder before its swap is of the earlier data: what it has founded from will be started."""
@@ -1388,7 +1393,8 @@ class View:
         runs = other is not None and other.holding is Holding.RUNNING and other.member_id == self.my_id != ""
         if not (runs or isinstance(sight, Known)) or isinstance(self.o.process, Running):
             return ""
-        return f"{self.o.me} serves as member {self.my_id} already, on another machine: this one is a copy of it"
+        where = "on another machine, or from another etcd.data-dir"
+        return f"{self.o.me} serves as member {self.my_id} already, {where}: this data is a copy"
 
     @cached_property
     def my_member(self) -> Member | None:

@@ -14,6 +14,7 @@ from msgspec import Struct
 from msgspec.structs import replace
 
 from eco.core import breaches, claims, seeding, survivors
+from eco.core.apart import BARE
 from eco.core.decision import Cautions, Memory, Situation
 from eco.core.model import MEMBER, SKIPPED, ArchiveView, Charter, DataSet, Holding, Origin, Report, Snapshot, Verdict
 from eco.core.seeding import listed
@@ -127,6 +128,8 @@ def _obstacle(view: View, source: DataSet | Snapshot | None, policy: Policy) -> 
     """What keeps the next generation from being founded: from what is left; or born, where nothing ever was, or is."""
     if view.charter is None or (begins_empty(view, source) and not survivors.ruins(view)):
         return survivors.unusable(view, survivors.ordered(view)) or claims.obstacle_to_revival(view, PATIENT, policy)
+    if apart := sorted(name for name, r in view.reports.items() if r.holding.is_something and BARE in r.because):
+        return f"{apart[0]} looks at another store than this machine, and freezes nothing; it says: {BARE}"
     obstacle = claims.obstacle_to_claim(view, _remembered(view), policy)
     if obstacle or source is None:
         return obstacle or survivors.no_source(view)
@@ -136,8 +139,14 @@ def _obstacle(view: View, source: DataSet | Snapshot | None, policy: Policy) -> 
     if isinstance(source, Snapshot) and not survivors.ordered(view) and 0 < len(troubles) == len(view.reports):
         return f"every node has trouble; {troubles[0]}"
     holder = view.reports.get(source.holder) if isinstance(source, DataSet) else None
-    trouble = holder and (holder.because if holder.situation == Situation.ALIEN.value else holder.unable)
-    return f"{holder.name} holds the best data, and has trouble: {trouble}" if holder and trouble else ""
+    return (
+        f"{holder.name} holds the best data, and has trouble: {_trouble(holder)}" if holder and _trouble(holder) else ""
+    )
+
+
+def _trouble(report: Report) -> str:
+    """What keeps a node from acting on any order; "" when nothing does."""
+    return report.because if report.situation == Situation.ALIEN.value else report.unable
 
 
 def _remembered(view: View) -> Memory:
@@ -202,9 +211,10 @@ def _out_of_reach(view: View) -> str:
     """A directory that is not there looks like a store that was emptied. Agents that have seen it know better."""
     holders = _newest_holders(view)
     is_blank = view.registry is not None and not view.registry.registry_id and not view.registry.charters
-    if not is_blank or not holders or not all(r.unable for r in holders):
+    if not is_blank or not holders or not all(map(_trouble, holders)):
         return ""
-    return f"the store looks empty from here, and {holders[0].name}, which holds data, has trouble: {holders[0].unable}"
+    first = holders[0]
+    return f"the store looks empty from here, and {first.name}, which holds data, has trouble: {_trouble(first)}"
 
 
 def frozen_view(o: Observation, *, resumed: bool = True) -> View:
@@ -332,6 +342,11 @@ def _remedies(view: View, source: DataSet | Snapshot | None) -> tuple[str, ...]:
         return tuple(f"--birth-without {name}: if you know that it holds no data of this cluster" for name in silent)
     unknown = {v.name for voters in view.voter_sets for v in voters if view.evidence(v) is Evidence.UNKNOWN}
     told = [f"--lost {name}: if you know that {_claimed(view, name)}" for name in sorted(unknown)]
+    if not told and survivors.unusable(view, survivors.ordered(view)):
+        return (
+            "--from SNAPSHOT: to begin from another",
+            "--withdraw: to have the agents go on from the best that is left",
+        )
     empty = "--accept-data-loss: to begin an empty cluster in its place"
     is_bereft = source is None and survivors.archive_of(view) is not None
     return (empty,) if is_bereft and not told and not view.may_begin_empty else tuple(told)

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 from msgspec import Struct
 
 from eco.core import outsiders, survivors
+from eco.core.model import Holding
 from eco.core.quorum import majority
 from eco.core.seeding import SIGHTED, listed
 from eco.core.sight import Known, Unknown
@@ -44,8 +45,8 @@ def request(o: Observation, wish: Wish) -> RecoverRequest:
             f"generation {newest_held(view)} serves, through {listed(list(through))}: a recovery would only harm"
         )
     if unwatched := _unwatched(view):
-        serves = f"etcd answers on {listed(unwatched)}, where no agent does, and that may be a quorum that serves"
-        raise Refused(f"{serves}: start the agents there, or stop etcd")
+        serves = f"etcd answers on {listed(unwatched)}, where no agent runs it, and that may be a quorum that serves"
+        raise Refused(f"{serves}: start the agents there, on the data directory that etcd has, or stop etcd")
     lacks = forgotten(view)
     if lacks and wish:
         raise Refused(f"{lacks}: it is given back first, by `eco recover --yes` without another flag")
@@ -72,7 +73,7 @@ def request(o: Observation, wish: Wish) -> RecoverRequest:
 def _unwatched(view: View) -> list[str]:
     """A majority of voters whose etcd runs without an agent; else nobody. No agent would see it serve, and call the
     order void: it would count in the next outage."""
-    told = {name for name, report in view.reports.items() if report.situation}
+    told = {name for name, report in view.reports.items() if report.situation and report.holding is Holding.RUNNING}
     running = {name for name, probe in view.o.probes.items() if probe == Known(True)} - told
     return majority_among(view, running)
 

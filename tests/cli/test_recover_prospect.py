@@ -13,6 +13,7 @@ from eco.cli.recover import picture
 from eco.cli.recover.command import consider
 from eco.cli.recover.ordering import as_order
 from eco.cli.recover.picture import conclusions, headline
+from eco.core.apart import BARE
 from eco.core.model import (
     ArchiveView,
     Beat,
@@ -24,6 +25,7 @@ from eco.core.model import (
     Holding,
     Instance,
     Observation,
+    Order,
     Origin,
     Presence,
     RegistryView,
@@ -806,3 +808,49 @@ def test_a_generation_that_no_registry_would_close_up_to_costs_the_prospect_noth
 
     assert seen.number == 10**6 + 1
     assert most < 10 << 20
+
+
+def test_no_order_is_given_beside_a_majority_whose_etcds_are_not_their_agents() -> None:
+    """These were started anew on copies of the data directories."""
+    o = look(a=report("a"), b=report("b"))
+    o = replace(o, probes={**o.probes, "a": Known(True), "b": Known(True)})
+
+    _, refusal = considered(o, "c")
+
+    assert refusal.startswith("etcd answers on a and b, where no agent runs it")
+    assert considered(replace(o, probes={**o.probes, "b": Known(False)}), "c")[0].obstacle.endswith("else stop it")
+
+
+def test_a_survivor_that_looks_at_an_empty_store_is_in_the_way() -> None:
+    seen, _ = considered(look(a=report("a", because=f"no quorum serves; {BARE}"), gone=("b", "c")))
+
+    assert seen.obstacle.startswith("a looks at another store than this machine")
+
+
+def test_no_charter_is_promised_back_by_a_node_that_refuses_its_data() -> None:
+    """`eco.cluster` was changed: the store has nothing under the new name."""
+    alien = report("a", situation="ALIEN", because="the data directory belongs to cluster old, this is k")
+    o = replace(look(a=alien), registry=Known(RegistryView()))
+
+    _, request, refusal = consider(o, Wish(), Policy(), yes=True)
+
+    assert request is None
+    assert refusal.endswith("the data directory belongs to cluster old, this is k")
+
+
+def test_an_order_for_a_snapshot_that_is_gone_is_not_mended_by_an_empty_cluster() -> None:
+    o = look((SNAPSHOT,), gone=NAMES)
+    assert isinstance(o.registry, Known)
+    order = Order(2, 1, "n", "op", "", (), snapshot="snapshots/00000001/gone.db.zst")
+
+    seen = prospect(replace(o, registry=Known(replace(o.registry.value, orders=(order,)))), Policy())
+
+    assert [remedy.partition(":")[0] for remedy in seen.remedies] == ["--from SNAPSHOT", "--withdraw"]
+
+
+def test_before_a_birth_no_voters_are_to_be_kept_stopped() -> None:
+    o = replace(look((SNAPSHOT,)), registry=Known(RegistryView()))
+    seen, request, refusal = consider(o, Wish(snapshot=SNAPSHOT.key), Policy())
+
+    assert request is not None, refusal
+    assert picture.caution(seen, as_order(request)) == ""

@@ -295,6 +295,19 @@ def test_the_vetting_gives_up_nobody_whose_etcd_answers_either() -> None:
     assert vet(decision.step, hung, decision.memory, POLICY).startswith("I4")
 
 
+def test_frozen_data_beside_an_etcd_that_answers_is_neither_chosen_nor_let_through() -> None:
+    side = Side(2, "side", "tok", Origin.SURVIVOR, MEMBER, bump=True)
+    disk = mine(pledge=2, side=side, restored=Restored(2, "c2", "m2", url("a"), 50, 50))
+    alone = ordered(scene(disk, {"b": None, "c": None}), "bc")
+    decision = settled(alone)
+    assert isinstance(decision.step, Found), decision.step
+
+    shadowed = replace(alone, probes={**alone.probes, "a": Known(True)})
+
+    assert "something answers on an etcd port of a, whose agent runs none" in settled(shadowed).because
+    assert vet(decision.step, View(shadowed), decision.memory, POLICY).startswith("I4")
+
+
 def test_a_node_that_holds_the_data_of_another_speaks_for_none_of_its_own() -> None:
     """b and c were set up from disk images of a: what lay there before is lost when a person says so."""
     copies = {name: replace(says("a", Holding.HOLDING, frozen=2), name=name, volume=f"v{name}") for name in "bc"}

@@ -111,7 +111,7 @@ def caution(seen: Prospect, order: Order) -> str:
 
     Agents that are started start their etcd first: what a person wants to leave behind may serve before they look.
     """
-    if not order.snapshot or any(node.situation for node in seen.nodes):
+    if not (order.snapshot and seen.generation) or any(node.situation for node in seen.nodes):
         return ""
     ends = "a quorum that serves the old data again ends this order"
     if not seen.breach:
