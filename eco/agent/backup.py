@@ -251,7 +251,8 @@ class Backups:
         await self._mind_authentication(view, mine=mine)
         if not asked and self._listed is not None and not self._emptied:
             unseen = self.world.now() - self._listed_at
-            if unseen < RELISTED and isinstance(self._decided(view, _status(view)), Wait):
+            relisted = self._watched if view.upgrading and self._rotten else RELISTED  # it awaits a read that works
+            if unseen < relisted and isinstance(self._decided(view, _status(view)), Wait):
                 return SnapshotOutcome("the next one is not due yet")
             if not mine and unseen < self._watched:
                 return SnapshotOutcome("another node takes it")
@@ -632,8 +633,8 @@ class Backups:
         return float(round(self.world.now() - (now - last))) if last is not None else None
 
     def unreadable(self) -> bool:
-        """Whether the newest snapshot was read back in vain, or is being read."""
-        return self._last is not None and self._is_spoilt(self._newest(self._last))
+        """Whether the last snapshot that was read back did not come, or the newest is being read."""
+        return self._rotten != "" or (self._last is not None and self._is_spoilt(self._newest(self._last)))
 
     def alarms(self) -> tuple[str, ...]:
         """What a person should know of them."""
@@ -667,7 +668,7 @@ class Backups:
             raise Unavailable(f"the store did not list its snapshots within {LOOK:.0f} s") from None
         self._listed = ours
         self._listed_at, self._emptied = self.world.now(), False
-        if ours.snapshots and ours.snapshots[-1].by != self.world.me:
+        if self._last is not None and (newest := self._newest(self._last)) and newest.by != self.world.me:
             self._untidy = ""  # who has taken that one deletes, and tells if it cannot
 
     def _newest(self, view: View) -> Snapshot | None:

@@ -801,7 +801,7 @@ class Upkeep(Struct, frozen=True):
     the last two comparisons of the members' data, made by the leader's agent one right after the other. `saved` is
     when the newest snapshot was last known to hold everything, on the observation's clock; `saves`: there are any;
     `saving`: this node is taking one. `rescued` is the member, and the applied index, of which it has last stored one
-    without a quorum. `unreadable`: the newest snapshot was read back in vain here, or is being read.
+    without a quorum. `unreadable`: the last snapshot that was read back here did not come, or the newest is being read.
     `passed` is a snapshot that goes further than the very cluster that it was taken of, by its index or its term.
     `tail` is the longest that the cluster was found to lack, by its log.
     `contested`: somebody else counts in the registry as the leader's agent, while I am that. `suspects` are the members

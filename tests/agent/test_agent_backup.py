@@ -563,11 +563,41 @@ async def test_who_begins_in_a_quiet_cluster_gives_the_owner_its_time(site: Site
     assert "nobody has taken another" in "".join(other.backups.alarms())
 
 
-async def test_who_could_not_delete_says_so_until_another_takes_them(site: Site) -> None:
-    class Hoarding(MemoryStore):
-        async def delete(self, key: str) -> None:
-            raise Unavailable(f"{key} stays")
+class Hoarding(MemoryStore):
+    """Deletes nothing."""
 
+    async def delete(self, key: str) -> None:
+        raise Unavailable(f"{key} stays")
+
+
+async def test_who_cannot_delete_says_so_beside_a_snapshot_of_a_later_generation(site: Site) -> None:
+    stage = Stage(site, schedule=Schedule(24 * HOUR), keep=Retention(ttl=HOUR, keep=1))
+    await of_another_generation(stage, 90, generation=9)
+    stage.store.__class__ = Hoarding
+    for _ in range(3):
+        stage.time.passed += 24 * HOUR
+        await later(stage, index=1)
+
+    await later(stage)
+
+    assert "cannot be deleted" in "".join(stage.backups.alarms())
+
+
+async def test_a_newer_one_is_no_way_back_either_before_it_was_read(site: Site) -> None:
+    owner, other = (Stage(site, me) for me in "ac")
+    owner.store.__class__ = Grudging
+    keep_in(other, owner.store)
+    other.backups.seen(other.look(), wanted=True)
+    await other.backups.turn()
+    await later(owner, index=5)
+
+    other.time.passed, other.etcd.serves = owner.time.passed, False  # it lists, and gets no further
+    await other.turn()
+
+    assert (other.backups.shown().by, other.backups.unreadable()) == ("a", True)
+
+
+async def test_who_could_not_delete_says_so_until_another_takes_them(site: Site) -> None:
     former, owner = (Stage(site, me, keep=THE_NEWEST) for me in "ac")
     await former.turn()
     former.store.__class__ = Hoarding

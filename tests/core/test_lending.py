@@ -2,11 +2,17 @@
 
 from __future__ import annotations
 
-import pytest
+from typing import Any
 
-from eco.core.model import Holding, Loan, Snapshot, Work
+import pytest
+from msgspec.structs import replace
+
+from eco.core.loans import CONSIDERED, uninformed
+from eco.core.model import ArchiveView, Holding, Loan, Observation, Order, Snapshot, Work
+from eco.core.sight import Known
 from eco.core.steps import Lend, Restore
-from tests.core.scenes import mine, says, scene
+from eco.core.view import View
+from tests.core.scenes import bare, mine, says, scene
 from tests.core.test_traces import settled
 
 
@@ -35,3 +41,47 @@ def test_a_lent_tail_does_not_stand_in_for_the_lent_database_that_has_rotted() -
 
     assert isinstance(step, Restore)
     assert step.loan == Loan("c", 2)
+
+
+SPARE = Snapshot("snapshots/00000001/5", 20, 1, generation=1, consistent_index=30, term=2, raw_sha256="x")
+LATER = tuple(f"snapshots/00000001/6{n}" for n in range(CONSIDERED))
+
+
+def beside_a_log_that_gave_nothing(**told: Any) -> Observation:
+    holder = replace(says("c", Holding.DAMAGED, (0, 0), frozen=2), shortened=True, **told)
+    return scene(bare(), {"c": holder}, gone=("b",), snapshots=(SPARE,))
+
+
+@pytest.mark.parametrize(
+    ("told", "awaited"),
+    [
+        ({"considered": ()}, True),
+        ({"considered": LATER[1:]}, True),
+        ({"considered": (SPARE.key,)}, False),
+        ({"considered": None}, False),
+        ({"considered": (), "condemned": (SPARE.key,)}, False),
+        ({"considered": LATER}, False),
+        ({"considered": (), "registry_id": "another", "cluster_id": "another"}, False),
+    ],
+    ids=["none", "later ones", "this one", "an older agent", "corrupt", "too many to tell", "another cluster"],
+)
+def test_who_has_not_tried_its_log_on_the_best_snapshot_is_awaited(told: dict[str, Any], *, awaited: bool) -> None:
+    assert uninformed(View(beside_a_log_that_gave_nothing(**told))) == ({"c": SPARE.key} if awaited else {})
+
+
+def test_not_beside_a_snapshot_of_a_later_generation() -> None:
+    o = beside_a_log_that_gave_nothing(considered=())
+    later = replace(SPARE, key="snapshots/00000002/1", generation=2)
+
+    assert uninformed(View(replace(o, archive=Known(ArchiveView((SPARE, later)))))) == {}
+
+
+def test_nor_against_an_order_for_a_snapshot() -> None:
+    o = beside_a_log_that_gave_nothing(considered=())
+    assert "awaiting c, whose log may go on from" in settled(o).because
+    assert isinstance(o.registry, Known)
+    order = Order(2, 1, "n", "op", "", (), snapshot=SPARE.key)
+
+    step = settled(replace(o, registry=Known(replace(o.registry.value, orders=(order,))))).step
+
+    assert isinstance(step, Restore)

@@ -2888,7 +2888,7 @@ FOUND = (
     mutant(
         "found: read back: a weekly one is not missed",
         "eco/agent/backup.py",
-        "if unseen < RELISTED and ",
+        "if unseen < relisted and ",
         "if ",
         "tests/agent/test_agent_backup.py::test_a_weekly_one_that_is_gone_is_replaced_within_the_hour",
     ),

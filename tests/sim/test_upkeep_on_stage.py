@@ -12,11 +12,14 @@ from eco.etcd.install import Version
 from eco.sim.agent import CLUSTER
 from eco.sim.script_deeds import RIGHT
 from eco.sim.stage import healthy, seeded
+from eco.sim.store import StageStore
 from eco.sim.strangers import pester
 from eco.snapshots.naming import manifest_key
 from tests.sim.stories import LONG, WELL, followers, founded, leader, serving, told, wipe
 
 if TYPE_CHECKING:
+    from collections.abc import AsyncGenerator
+
     from eco.sim.machine import Machine
     from eco.sim.stage import Stage
 
@@ -172,6 +175,36 @@ def test_an_upgrade_begins_with_a_snapshot_however_young_the_last_one_is_and_end
         assert len(upgraded()) == 3
 
     told("abc", story)
+
+
+@pytest.mark.parametrize("names", ["a", "abc"])
+def test_an_upgrade_awaits_a_snapshot_that_can_be_read_and_no_longer(
+    names: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    async def refused(_: StageStore, key: str) -> AsyncGenerator[bytes]:
+        yield b""
+        raise Refused(f"{key} is in an archive class")
+
+    def upgraded(stage: Stage) -> int:
+        return sum(
+            bool(m.process and m.process.setup and m.process.setup.etcd == "3.7.1") for m in stage.machines.values()
+        )
+
+    async def story(stage: Stage) -> None:
+        await stage.for_seconds(30)
+        with monkeypatch.context() as store:
+            store.setattr(StageStore, "download", refused)
+            stage.etcd = Version(3, 7, 1)
+            for machine in stage.machines.values():
+                machine.configure({})
+            await stage.for_seconds(300)
+            stored = len(stage.snapshots)
+            await stage.for_seconds(600)
+            assert (upgraded(stage), len(stage.snapshots)) == (0, stored)
+
+        await stage.until(lambda _: upgraded(stage) == len(names), 120, "upgraded")
+
+    told(names, story, snapshots_every=86400.0)
 
 
 def test_an_etcd_that_skips_a_minor_version_is_not_started_after_a_crash_either() -> None:
