@@ -138,7 +138,8 @@ class Claiming(Struct, frozen=True):
             etcd_version=str(self.world.binaries.version),
             members=tuple(sorted({v.name for voters in view.voter_sets for v in voters})),
         )
-        await self.world.restoring.lend(step.number, view.my_id, save, whole=step.whole)
+        whose = disk.stamp.member_id or disk.member_id  # not my own, where the disk was another node's
+        await self.world.restoring.lend(step.number, whose, save, whole=step.whole)
         return "my database is being stored"
 
     def _of_another_etcd(self, snapshot: Snapshot) -> bool:

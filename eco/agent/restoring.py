@@ -221,7 +221,8 @@ class Restoring:
 
     @property
     def _helps(self) -> set[str]:
-        return self._lenders | self._listed
+        """What my log is to be tried with. Itself is among that: a person may have mended it before I began."""
+        return {MEMBER} | self._lenders | self._listed
 
     def reconsider(self, lenders: set[str], snapshots: set[str] | None = None) -> None:
         """Let my log count again where one of these peers, who have databases, was away when it gave nothing; or one of

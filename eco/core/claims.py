@@ -16,6 +16,7 @@ from eco.core.forks import fork
 from eco.core.loans import uninformed
 from eco.core.model import BEING_LISTED, MEMBER, DataSet, Holding, Medium, Presence
 from eco.core.outsiders import (
+    answering,
     is_witness,
     last_learners,
     late_learners,
@@ -218,7 +219,7 @@ def _answering(view: View) -> str:
     beside frozen data."""
     everyone = [v for voters in view.voter_sets for v in voters]
     spoken = {v.name for v in everyone if view.evidence(v) in {Evidence.WIPED, Evidence.DAMAGED}}
-    for name in sorted(spoken | {v.name for v in everyone if view.belied(v)}):
+    for name in sorted(spoken | {v.name for v in everyone if view.belied(v)} | answering(view)):
         match view.o.probes.get(name, Unknown("it was not probed")):
             case Unknown(because):
                 return f"cannot tell whether an etcd runs on {name}: {because}"

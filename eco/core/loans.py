@@ -20,6 +20,8 @@ SPARES = 3
 """Snapshots that are tried in place of a database that is garbage."""
 CONSIDERED = 8
 """Snapshots of which a node tells that it has known them when its log was tried."""
+CONDEMNED = 100
+"""Snapshots that a report names as being of no use, at most: peers read it several times a second."""
 
 
 def preceding(view: View, log: DataSet) -> tuple[Snapshot, ...] | None:
@@ -43,10 +45,15 @@ def uninformed(view: View) -> dict[str, str]:
         spare, known = newest_of(usable_snapshots(view), report.generation), report.considered
         if known is None or spare is None or source is None or source.generation > report.generation:
             continue
-        untold = len(known) >= CONSIDERED and spare.key < min(known)
-        if spare.key not in (*known, *report.condemned) and not untold and not view.is_alien(report):
+        seen = _may_name(known, CONSIDERED, spare.key) or _may_name(report.condemned, CONDEMNED, spare.key)
+        if not seen and not view.is_alien(report):
             found[name] = spare.key
     return found
+
+
+def _may_name(last: tuple[str, ...], most: int, key: str) -> bool:
+    """Whether a key is, or may be, among those of which no more than the `most` last are told."""
+    return key in last or (len(last) >= most and key < min(last))
 
 
 def _loans(view: View, log: DataSet) -> dict[DataSet, Loan]:

@@ -626,8 +626,8 @@ class Work(Struct, frozen=True):
     `gave` has the term and index of the last entry that came of a data set, where its log promised more.
     `borrows` is the database that the source awaits, since `asked_at`, as the snapshots `spares` did not do; `lent` are
     the keys under which mine was stored for another's log, "" where it cannot be; `whole` is as in the last `Loan` that
-    I have begun. `untried`: a peer offers a database, or the store a snapshot, and did not when my log was tried.
-    `considered` are the last keys of the snapshots that were known then.
+    I have begun. `untried`: a peer offers a database, or the store a snapshot, and did not when my log was tried;
+    or it was not tried yet. `considered` are the last keys of the snapshots that were known then.
     """
 
     number: int = 0
@@ -648,7 +648,7 @@ class Work(Struct, frozen=True):
     considered: tuple[str, ...] = ()
 
     def may_better(self, side: Side, restored: Restored) -> bool:
-        """Whether my log may give more than was made ready of it, as a lender or a snapshot has come since."""
+        """Whether my log may give more than was made ready of it, as it was not tried with all that is there."""
         return self.untried and side.source == MEMBER and restored.dropped != ""
 
     @property

@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING
 from eco.core.apart import strays
 from eco.core.model import Medium, Presence
 from eco.core.seeding import excused
+from eco.core.sight import Known
 from eco.core.survivors import removals
 from eco.core.view import Evidence, View
 
@@ -73,3 +74,8 @@ def is_witness(view: View, memory: Memory) -> bool:
 def unvouched(view: View, memory: Memory) -> list[str]:
     """The strangers that may have a newer generation. A witness tells otherwise, but only of its own store."""
     return [name for name in strangers(view) if not is_witness(view, memory) or name in strays(view, memory)]
+
+
+def answering(view: View) -> set[str]:
+    """Those that a person has given up, and on whose etcd ports something answers."""
+    return {name for name in excused(view) if view.o.probes.get(name) == Known(True)}

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING
 from eco.core.apart import strays
 from eco.core.breaches import breach, passing, watch_for_originals
 from eco.core.model import MEMBER, Data, Holding, Medium, Origin, Presence, Running, Snapshot, Verdict, Voter
-from eco.core.outsiders import unvouched
+from eco.core.outsiders import answering, unvouched
 from eco.core.quorum import majority
 from eco.core.seeding import departing, excused, present
 from eco.core.sight import Known
@@ -250,7 +250,7 @@ def _in_force(view: View, memory: Memory, policy: Policy) -> str:
     spoken = {Evidence.WIPED, Evidence.DAMAGED}
     if any(view.evidence(v) in spoken and v.name not in silent for v in everyone):
         return "I4: an etcd may run where the data is said to be lost"
-    if any(view.belied(v) for v in everyone):
+    if any(view.belied(v) for v in everyone) or answering(view):
         return "I4: an etcd answers where a person says that the data is lost"
     if any(view.is_shadowed(v) for v in everyone):
         return "I4: an etcd answers beside frozen data, which may be a copy of its own"

@@ -555,10 +555,9 @@ class StageTools(Port):
 
     async def own_database(self, member: Path, whose: str) -> Path:
         """As `Tools.own_database`."""
-        del whose
         self._machine.volume.read(member.parent.name)
         files = self._machine.volume.files
-        if files is None or files.rotten or files.applied is None:
+        if files is None or files.rotten or files.applied is None or whose != files.member:
             raise Corrupt("nothing can be read of it")
         return self._machine.left_behind() / DATABASE
 

@@ -19,6 +19,7 @@ from eco.core.agreement import disputed
 from eco.core.apart import count
 from eco.core.decision import Situation
 from eco.core.instants import instant
+from eco.core.loans import CONDEMNED
 from eco.core.model import (
     NOT_ASKED,
     Data,
@@ -53,9 +54,6 @@ LATELY = 3600.0
 """Seconds before the newest founding within which the loss of another is still shown."""
 SERVED_LATELY = 5.0
 """Seconds for which a linearizable read through this node speaks for it."""
-
-CONDEMNED = 100
-"""Snapshots that a report names as being of no use, at most: peers read it several times a second."""
 
 
 class MemberRow(Struct, frozen=True):

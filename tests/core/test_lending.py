@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 from msgspec.structs import replace
 
-from eco.core.loans import CONSIDERED, uninformed
+from eco.core.loans import CONDEMNED, CONSIDERED, uninformed
 from eco.core.model import ArchiveView, Holding, Loan, Observation, Order, Snapshot, Work
 from eco.core.sight import Known
 from eco.core.steps import Lend, Restore
@@ -61,9 +61,19 @@ def beside_a_log_that_gave_nothing(**told: Any) -> Observation:
         ({"considered": None}, False),
         ({"considered": (), "condemned": (SPARE.key,)}, False),
         ({"considered": LATER}, False),
+        ({"considered": (), "condemned": tuple(f"snapshots/00000001/6{n}" for n in range(CONDEMNED))}, False),
         ({"considered": (), "registry_id": "another", "cluster_id": "another"}, False),
     ],
-    ids=["none", "later ones", "this one", "an older agent", "corrupt", "too many to tell", "another cluster"],
+    ids=[
+        "none",
+        "later ones",
+        "this one",
+        "an older agent",
+        "corrupt",
+        "too many to tell",
+        "too many corrupt",
+        "another cluster",
+    ],
 )
 def test_who_has_not_tried_its_log_on_the_best_snapshot_is_awaited(told: dict[str, Any], *, awaited: bool) -> None:
     assert uninformed(View(beside_a_log_that_gave_nothing(**told))) == ({"c": SPARE.key} if awaited else {})

@@ -626,6 +626,59 @@ def test_a_log_that_was_given_up_goes_on_from_a_snapshot_that_is_brought_afterwa
     told("abc", story)
 
 
+def test_who_has_brought_half_a_snapshot_is_told_how_the_log_is_kept_once_it_is_whole() -> None:
+    async def story(stage: Stage) -> None:
+        holder, saved = await given_up_for_want_of_a_snapshot(stage)
+        stage.store.objects |= {key: data if key.endswith(".json") else data[:99] for key, data in saved.items()}
+        await stage.until(lambda _: "restart eco everywhere, first on c" in said(holder), WELL, "told")
+        stage.store.objects |= saved
+
+        holder.lose_power()
+        holder.power_on()
+
+        await stage.until(founded(2), WELL, "founded")
+        assert (stage.judge.charters[2].by, stage.judge.charters[2].source) == (holder.name, MEMBER)
+
+    told("abc", story)
+
+
+def test_a_database_is_lent_by_a_node_that_has_been_given_its_disk() -> None:
+    async def story(stage: Stage) -> None:
+        longest, behind = await bereave(stage)
+        volume = behind.volume
+        stage.take_away(behind.name, gone=True)
+
+        stage.add("x", volume).start_agent()
+
+        await stage.until(founded(2), WELL, "founded")
+        assert (stage.judge.charters[2].by, stage.judge.charters[2].source) == (longest.name, MEMBER)
+
+    told("abc", story)
+
+
+def test_a_log_whose_database_a_person_has_put_back_is_read_again() -> None:
+    """What it gave before lies ready beside it, and neither a snapshot nor a lender calls for another try."""
+
+    async def story(stage: Stage) -> None:
+        await stage.for_seconds(20)
+        early = serving(stage).committed
+        longest, removed = await bereave_beside_a_removed_member(stage, lambda each: each.lose_power())
+        files = longest.volume.files
+        assert files is not None
+        files.outdated = early
+        await stage.until(lambda _: f"{removed.name}, which was removed" in said(longest), WELL, "given up")
+        await stage.for_seconds(20)
+
+        longest.lose_power()
+        files.outdated, files.unstartable, files.rotten, files.baseless = None, False, False, False
+        longest.power_on()
+
+        await stage.until(founded(2), WELL, "founded")
+        assert (stage.judge.charters[2].by, stage.judge.charters[2].source) == (longest.name, MEMBER)
+
+    told("abcd", story, snapshots_every=0)
+
+
 def test_who_never_sees_that_snapshot_is_not_awaited_for_ever_where_availability_comes_first() -> None:
     async def story(stage: Stage) -> None:
         holder, saved = await given_up_for_want_of_a_snapshot(stage)

@@ -801,3 +801,28 @@ def test_who_was_removed_is_awaited_until_most_of_those_who_stay_hold_what_it_ha
         assert stage.judge.charters[2].by == leaves.name
 
     told("abc", story)
+
+
+def test_a_learner_is_not_given_up_while_its_etcd_answers() -> None:
+    async def story(stage: Stage) -> None:
+        await stage.for_seconds(20)
+        cluster, (behind, _), learner = serving(stage), followers(stage), await lasting_learner(stage)
+        await stage.for_seconds(20)
+        isolate(stage, behind.name)
+        await stage.for_seconds(12)
+        await stage.until(lambda _: holds(learner, cluster.committed), WELL, "in step", every=INSTANT)
+        learner.supervised = False
+        learner.kill_agent()
+        destroy(stage, set(stage.machines) - {behind.name, learner.name})
+        stage.network.heal()
+        stage.store.recover()
+        await stage.for_seconds(LONG)
+
+        await recover(stage, behind.name, learner.name)
+
+        await stage.for_seconds(LONG)
+        assert f"something answers on an etcd port of {learner.name}" in stage.scene()
+        learner.supervise()
+        await stage.until(healthy(sorted((behind.name, learner.name))), WELL, "well, with all that it held")
+
+    told("abc", story)
