@@ -594,7 +594,7 @@ async def test_an_archive_that_hangs_is_waited_for_once_and_never_in_haste(site:
 
 async def test_the_work_on_a_claim_is_part_of_the_look(site: Site) -> None:
     (a,) = site.add("a")
-    assert (await a.look()).work == Work()
+    assert (await a.look()).work == Work(untried=True)
 
     a.tools.fault = Unavailable("the disk is full")
     await a.restoring.begin(Job(Side(1, "11111111", "t", Origin.SNAPSHOT, "k", bump=True), SNAPSHOT, "a", a.peer_url))
