@@ -126,7 +126,7 @@ def test_a_copy_of_a_machine_does_not_run_beside_it(new_fleet: Callable[..., Fle
 
     copy.start()
     try:
-        eventually(lambda: "this one is a copy" in copy.because, BEGINS, "it is told", explain=fleet.picture)
+        eventually(lambda: "this data is a copy" in copy.because, BEGINS, "it is told", explain=fleet.picture)
         assert copy.etcd_pid() is None
         write(fleet)
     finally:
