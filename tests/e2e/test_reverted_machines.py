@@ -163,6 +163,17 @@ def test_images_of_before_two_were_replaced_do_not_elect_each_other(new_fleet: C
     assert len(fleet["a"].etcd.everything("k/")) == 201
 
 
+def imaged_in_one_term(node: Node, other: Node) -> bool:
+    """Take an image of one of two that serve. On a busy machine that outlasts the leader: those who go on from it
+    would then elect in the very term of what it lacks, which eco does not tell (docs/guarantees.md, I1)."""
+    term, paused = other.etcd.standing(5).term, node.pause_etcd()
+    shutil.rmtree(image(node), ignore_errors=True)
+    shutil.copytree(node.data / "member", image(node))
+    node.resume_etcd(paused)
+    other.serves(BEGINS)
+    return other.etcd.standing(5).term == term
+
+
 @pytest.mark.parametrize(("alone", "since"), [(50, 0), pytest.param(1, 100, marks=pytest.mark.long)])
 def test_who_alone_has_the_last_writes_and_comes_late_ends_no_leader(
     new_fleet: Callable[..., Fleet], alone: int, since: int
@@ -176,9 +187,7 @@ def test_who_alone_has_the_last_writes_and_comes_late_ends_no_leader(
     whole, (harmed, behind) = fleet.leader(), fleet.followers()
     behind.etcd.put("k/old", "1")
     power_off([behind])
-    paused = harmed.pause_etcd()
-    shutil.copytree(harmed.data / "member", image(harmed))
-    harmed.resume_etcd(paused)
+    eventually(lambda: imaged_in_one_term(harmed, whole), BEGINS, "an image is taken without an election")
     for number in range(alone):
         whole.etcd.put(f"k/abandoned/{number}", "1")
     whole.etcd.put("the log notes with this that those were committed", "1")
