@@ -3320,7 +3320,7 @@ FOUND = (
         "eco/core/forgetting.py",
         "0 < known.index <= index",
         "known.index == index",
-        "tests/sim/test_reverts_and_more.py::test_who_was_behind_for_a_moment_registers_nothing_later[6]",
+        "tests/sim/test_reverts_and_more.py::test_who_was_behind_for_a_moment_registers_nothing_later[7]",
     ),
     mutant(
         "found: a removed member joins again by its own late list",

@@ -338,7 +338,7 @@ def test_who_was_off_for_a_while_holds_nobody_up(story: str) -> None:
     told("abc", play)
 
 
-@pytest.mark.parametrize("throw", [0, 6])
+@pytest.mark.parametrize("throw", [0, 7])
 def test_who_was_behind_for_a_moment_registers_nothing_later(throw: int) -> None:
     """With the second dice, the new leader's sign of life is read before its report tells of the entry in it."""
 
