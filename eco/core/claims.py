@@ -218,6 +218,8 @@ def _answering(view: View) -> str:
     of a machine that a person gives up nobody expects an answer, but one that comes proves the word wrong. So does one
     beside frozen data."""
     everyone = [v for voters in view.voter_sets for v in voters]
+    if shadowed := sorted(v.name for v in everyone if view.is_shadowed(v)):  # first: a hot copy may be damaged
+        return f"something answers on an etcd port of {shadowed[0]}, {SHADOWED}"
     spoken = {v.name for v in everyone if view.evidence(v) in {Evidence.WIPED, Evidence.DAMAGED}}
     for name in sorted(spoken | {v.name for v in everyone if view.belied(v)} | answering(view)):
         match view.o.probes.get(name, Unknown("it was not probed")):
@@ -225,8 +227,7 @@ def _answering(view: View) -> str:
                 return f"cannot tell whether an etcd runs on {name}: {because}"
             case Known(True):
                 return f"something answers on an etcd port of {name}, whose data is said to be lost: stop it there"
-    shadowed = sorted(v.name for v in everyone if view.is_shadowed(v))
-    return f"something answers on an etcd port of {shadowed[0]}, {SHADOWED}" if shadowed else ""
+    return ""
 
 
 def _late(view: View, memory: Memory, policy: Policy) -> str:

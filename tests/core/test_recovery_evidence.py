@@ -308,6 +308,12 @@ def test_frozen_data_beside_an_etcd_that_answers_is_neither_chosen_nor_let_throu
     assert vet(decision.step, View(shadowed), decision.memory, POLICY).startswith("I4")
 
 
+def test_nobody_is_told_to_just_stop_the_etcd_beside_a_damaged_copy() -> None:
+    o = scene(bare(), {"b": says("b", Holding.DAMAGED, frozen=2), "c": None}, gone=("c",))
+
+    assert "its data may be newer" in settled(replace(o, probes={**o.probes, "b": Known(True)})).because
+
+
 def test_a_node_that_holds_the_data_of_another_speaks_for_none_of_its_own() -> None:
     """b and c were set up from disk images of a: what lay there before is lost when a person says so."""
     copies = {name: replace(says("a", Holding.HOLDING, frozen=2), name=name, volume=f"v{name}") for name in "bc"}

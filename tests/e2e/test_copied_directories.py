@@ -31,7 +31,10 @@ def test_nothing_is_founded_from_a_copy_while_the_etcd_of_its_original_runs(new_
     fleet.start()
     fleet.healthy(30)
     fleet.expect_panics("address already in use")
+    paused = b.pause_etcd()  # else the copy may be damaged, which holds a recovery up by itself
     copy = shutil.copytree(b.data, b.home / "copy")
+    b.resume_etcd(paused)
+    b.serves(30)
     b.etcd.put("late", "x")
 
     destroy([a])
