@@ -922,6 +922,8 @@ def test_a_log_is_not_given_up_while_the_snapshots_that_it_could_go_on_from_are_
             denied.setattr(Archive, "look", look)
             wipe(other)
             await stage.for_seconds(60)
+            assert survivor.agent is not None
+            assert not survivor.agent.world.restoring.work.hopeless
 
         await stage.until(founded(2), WELL, "recovered")
         await stage.until(healthy("ab"), WELL, "well")
