@@ -11,7 +11,6 @@ from typing import TYPE_CHECKING
 from eco.core.apart import strays
 from eco.core.model import Medium, Presence
 from eco.core.seeding import excused
-from eco.core.sight import Known
 from eco.core.survivors import removals
 from eco.core.view import Evidence, View
 
@@ -78,4 +77,4 @@ def unvouched(view: View, memory: Memory) -> list[str]:
 
 def answering(view: View) -> set[str]:
     """Those that a person has given up, and on whose etcd ports something answers."""
-    return {name for name in excused(view) if view.o.probes.get(name) == Known(True)}
+    return {name for name in excused(view) if view.is_occupied(name)}

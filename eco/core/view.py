@@ -897,14 +897,18 @@ class View:
         """What to call a voter that is missed or given up: not by its node's name alone, where that is a survivor's."""
         return former_member(voter.name) if self.supplanted(voter) else voter.name
 
+    def is_occupied(self, name: str) -> bool:
+        """Whether something is known to answer on the etcd ports of this node."""
+        return self.o.probes.get(name) == Known(True)
+
     def belied(self, voter: Voter) -> bool:
         """A person has given this voter up, and something answers on its etcd ports."""
-        return self.given_up(voter) and self.o.probes.get(voter.name) == Known(True)
+        return self.given_up(voter) and self.is_occupied(voter.name)
 
     def is_shadowed(self, voter: Voter) -> bool:
         """This voter has frozen its data, and something answers on its etcd ports: what is frozen may be a copy of the
         directory that an etcd works on, which an earlier agent has left running."""
-        return self.frozen(voter) and self.o.probes.get(voter.name) == Known(True)
+        return self.frozen(voter) and self.is_occupied(voter.name)
 
     def frozen(self, voter: Voter) -> bool:
         """Whether this voter's agent has pledged itself for the next number, and has read its log since. The pledge of

@@ -49,6 +49,7 @@ from tests.core.scenes import (
 )
 
 if TYPE_CHECKING:
+    from eco.core.decision import Decision
     from eco.core.model import Observation
 
 # ---------------------------------------------------------------- what is lossless
@@ -284,23 +285,25 @@ def test_a_name_taken_off_a_written_list_does_not_end_an_etcd_that_answers() -> 
     assert "something answers on an etcd port of c" in step.because
 
 
-def test_the_vetting_gives_up_nobody_whose_etcd_answers_either() -> None:
+def about_to_found() -> tuple[Observation, Decision]:
+    """a has its log ready, and a person has given up b and c."""
     side = Side(2, "side", "tok", Origin.SURVIVOR, MEMBER, bump=True)
     disk = mine(pledge=2, side=side, restored=Restored(2, "c2", "m2", url("a"), 50, 50))
-    dead = ordered(scene(disk, {"b": None, "c": None}), "bc")
-    decision = settled(dead)
+    o = ordered(scene(disk, {"b": None, "c": None}), "bc")
+    decision = settled(o)
     assert isinstance(decision.step, Found), decision.step
+    return o, decision
+
+
+def test_the_vetting_gives_up_nobody_whose_etcd_answers_either() -> None:
+    dead, decision = about_to_found()
 
     hung = View(replace(dead, probes={**dead.probes, "c": Known(True)}))
     assert vet(decision.step, hung, decision.memory, POLICY).startswith("I4")
 
 
 def test_frozen_data_beside_an_etcd_that_answers_is_neither_chosen_nor_let_through() -> None:
-    side = Side(2, "side", "tok", Origin.SURVIVOR, MEMBER, bump=True)
-    disk = mine(pledge=2, side=side, restored=Restored(2, "c2", "m2", url("a"), 50, 50))
-    alone = ordered(scene(disk, {"b": None, "c": None}), "bc")
-    decision = settled(alone)
-    assert isinstance(decision.step, Found), decision.step
+    alone, decision = about_to_found()
 
     shadowed = replace(alone, probes={**alone.probes, "a": Known(True)})
 

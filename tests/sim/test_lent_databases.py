@@ -58,6 +58,11 @@ async def bereave(stage: Stage, lag: float = 10) -> tuple[Machine, Machine]:
     return longest, lagging[-1]
 
 
+async def founded_from_the_log(stage: Stage, holder: Machine) -> None:
+    await stage.until(founded(2), WELL, "founded")
+    assert (stage.judge.charters[2].by, stage.judge.charters[2].source) == (holder.name, MEMBER)
+
+
 def said(machine: Machine) -> str:
     return machine.agent.decision.because if machine.agent and machine.agent.decision else ""
 
@@ -359,9 +364,7 @@ def test_no_number_of_rotten_snapshots_hides_a_sound_database(*, alone: bool) ->
         if alone:
             wipe(behind)
 
-        await stage.until(founded(2), WELL, "founded")
-
-        assert (stage.judge.charters[2].by, stage.judge.charters[2].source) == (longest.name, MEMBER)
+        await founded_from_the_log(stage, longest)
 
     told("abc", story, snapshots_every=60)
 
@@ -620,8 +623,7 @@ def test_a_log_that_was_given_up_goes_on_from_a_snapshot_that_is_brought_afterwa
         await stage.for_seconds(late)
         assert ("awaiting c, whose log may go on from" in stage.scene()) is bool(late)
         stage.store.heal()
-        await stage.until(founded(2), WELL, "founded")
-        assert (stage.judge.charters[2].by, stage.judge.charters[2].source) == (holder.name, MEMBER)
+        await founded_from_the_log(stage, holder)
 
     told("abc", story)
 
@@ -636,8 +638,7 @@ def test_who_has_brought_half_a_snapshot_is_told_how_the_log_is_kept_once_it_is_
         holder.lose_power()
         holder.power_on()
 
-        await stage.until(founded(2), WELL, "founded")
-        assert (stage.judge.charters[2].by, stage.judge.charters[2].source) == (holder.name, MEMBER)
+        await founded_from_the_log(stage, holder)
 
     told("abc", story)
 
@@ -650,8 +651,7 @@ def test_a_database_is_lent_by_a_node_that_has_been_given_its_disk() -> None:
 
         stage.add("x", volume).start_agent()
 
-        await stage.until(founded(2), WELL, "founded")
-        assert (stage.judge.charters[2].by, stage.judge.charters[2].source) == (longest.name, MEMBER)
+        await founded_from_the_log(stage, longest)
 
     told("abc", story)
 
@@ -673,8 +673,7 @@ def test_a_log_whose_database_a_person_has_put_back_is_read_again() -> None:
         files.outdated, files.unstartable, files.rotten, files.baseless = None, False, False, False
         longest.power_on()
 
-        await stage.until(founded(2), WELL, "founded")
-        assert (stage.judge.charters[2].by, stage.judge.charters[2].source) == (longest.name, MEMBER)
+        await founded_from_the_log(stage, longest)
 
     told("abcd", story, snapshots_every=0)
 

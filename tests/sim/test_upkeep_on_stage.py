@@ -157,22 +157,25 @@ def test_a_full_cluster_gets_its_new_quota_while_a_member_and_the_store_are_away
     told("abc", story)
 
 
+def upgraded(stage: Stage) -> list[str]:
+    """Who runs etcd 3.7.1."""
+    machines = stage.machines.values()
+    return [m.name for m in machines if m.process and m.process.setup and m.process.setup.etcd == "3.7.1"]
+
+
 def test_an_upgrade_begins_with_a_snapshot_however_young_the_last_one_is_and_ends_with_the_leader() -> None:
     async def story(stage: Stage) -> None:
         await stage.for_seconds(30)
         before, last, machines = {*stage.snapshots}, leader(stage), stage.machines.values()
 
-        def upgraded() -> list[str]:
-            return [m.name for m in machines if m.process and m.process.setup and m.process.setup.etcd == "3.7.1"]
-
         stage.etcd = Version(3, 7, 1)
         for machine in machines:
             machine.configure({})
 
-        await stage.until(lambda _: bool(upgraded()), WELL, "the first runs it")
+        await stage.until(lambda _: bool(upgraded(stage)), WELL, "the first runs it")
         assert set() < before < stage.snapshots.keys()
-        await stage.until(lambda _: last.name in upgraded(), WELL, "who led runs it")
-        assert len(upgraded()) == 3
+        await stage.until(lambda _: last.name in upgraded(stage), WELL, "who led runs it")
+        assert len(upgraded(stage)) == 3
 
     told("abc", story)
 
@@ -185,11 +188,6 @@ def test_an_upgrade_awaits_a_snapshot_that_can_be_read_and_no_longer(
         yield b""
         raise Refused(f"{key} is in an archive class")
 
-    def upgraded(stage: Stage) -> int:
-        return sum(
-            bool(m.process and m.process.setup and m.process.setup.etcd == "3.7.1") for m in stage.machines.values()
-        )
-
     async def story(stage: Stage) -> None:
         await stage.for_seconds(30)
         with monkeypatch.context() as store:
@@ -200,9 +198,9 @@ def test_an_upgrade_awaits_a_snapshot_that_can_be_read_and_no_longer(
             await stage.for_seconds(300)
             stored = len(stage.snapshots)
             await stage.for_seconds(600)
-            assert (upgraded(stage), len(stage.snapshots)) == (0, stored)
+            assert (upgraded(stage), len(stage.snapshots)) == ([], stored)
 
-        await stage.until(lambda _: upgraded(stage) == len(names), 120, "upgraded")
+        await stage.until(lambda _: len(upgraded(stage)) == len(names), 120, "upgraded")
 
     told(names, story, snapshots_every=86400.0)
 
