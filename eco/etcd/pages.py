@@ -147,30 +147,28 @@ def node(where: str, first: bytes, size: int, fetch: Callable[[int, int], bytes]
     start = HEAD.size + count * ELEMENT
     if kind not in (BRANCH, LEAF) or start > len(first):
         raise Corrupt(f"{where} is neither a branch nor a leaf")
-    table = first[HEAD.size : start]
-    if kind == LEAF:
-        elements = [(at, length, value, flags) for flags, at, length, value in LEAF_ELEMENT.iter_unpack(table)]
-    else:
-        elements = [(at, length, 0, child) for at, length, child in BRANCH_ELEMENT.iter_unpack(table)]
-    keys, spans = [], []
-    for itself, (at, length, value, _) in zip(range(HEAD.size, start, ELEMENT), elements, strict=True):
+    if start > size or (kind == BRANCH and not count):
+        raise Corrupt(f"the {count} elements of {where} do not fit into it")
+    keys, tags, spans, itself, room = [], [], [], HEAD.size, _LONGEST_KEYS
+    elements = LEAF_ELEMENT.iter_unpack if kind == LEAF else _children
+    for tag, at, length, value in elements(first[itself:start]):
         if itself + at != start or not length:
             raise Corrupt(f"the elements of {where} do not follow each other")
         begin = start + length
-        keys.append(first[start:begin])
+        if begin + value > size:
+            raise Corrupt(f"the {count} elements of {where} do not fit into it")
+        if (room := room - length) < 0:
+            raise Corrupt(f"the keys of {where} are more than {_LONGEST_KEYS} bytes long")
+        keys.append(first[start:begin] if begin <= len(first) else fetch(start, length))
+        tags.append(tag)
         spans.append((begin, value))
-        start = begin + value
-    if start > size or (kind == BRANCH and not keys):
-        raise Corrupt(f"the {count} elements of {where} do not fit into it")
-    if start > len(first):
-        lengths = [length for _, length, _, _ in elements]
-        if sum(lengths) > _LONGEST_KEYS:
-            raise Corrupt(f"the keys of {where} are {sum(lengths)} bytes long")
-        keys = [
-            key if len(key) == length else fetch(begin - length, length)
-            for key, length, (begin, _) in zip(keys, lengths, spans, strict=True)
-        ]
-    return Node(where, kind == LEAF, keys, [tag for _, _, _, tag in elements], spans, fetch)
+        itself, start = itself + ELEMENT, begin + value
+    return Node(where, kind == LEAF, keys, tags, spans, fetch)
+
+
+def _children(table: bytes) -> Iterator[tuple[int, ...]]:
+    """The elements of a branch in the shape of a leaf's: the child in place of the flags, and no value."""
+    return ((child, at, length, 0) for at, length, child in BRANCH_ELEMENT.iter_unpack(table))
 
 
 class Pages:
