@@ -12,16 +12,15 @@ from __future__ import annotations
 import logging
 import os
 import shutil
-import sys
 from collections import deque
 from concurrent.futures import Future, ThreadPoolExecutor
 from contextlib import ExitStack, aclosing, asynccontextmanager, contextmanager
 from functools import partial
-from typing import TYPE_CHECKING, BinaryIO
+from typing import TYPE_CHECKING, BinaryIO, TypeVar
 
 from eco.errors import Corrupt, Refused, Unavailable
 from eco.etcd import bolt
-from eco.etcd.durable import explained
+from eco.etcd.durable import explained, flush
 from eco.snapshots.packing import Stored, unpack
 from eco.snapshots.stages import ahead, in_thread, staged
 from eco.snapshots.trailer import Trailer
@@ -33,10 +32,14 @@ if TYPE_CHECKING:
     from eco.core.model import Snapshot
     from eco.snapshots.sealing import Chunks
 
+T = TypeVar("T")
+
 log = logging.getLogger(__name__)
 
 BEHIND = 4
-"""Blocks that may wait to be hashed, and to be written."""
+"""Blocks that may wait to be hashed, and to be written; and portions that may wait to be synced."""
+PORTION = 32 << 20
+"""Bytes after which the disk is made to take what was written."""
 
 
 async def fetch(
@@ -48,13 +51,14 @@ async def fetch(
 ) -> None:
     """Decrypt by `opening`, unpack and verify the chunks of a snapshot's object into the new file `into`.
 
-    It is not synced: it is a draft of what will be. Raises `Corrupt`, `Unavailable` or `Refused`; nothing is left of
-    the file then.
+    Its end is not synced: it is a draft of what will be. Raises `Corrupt`, `Unavailable` or `Refused`; nothing is left
+    of the file then.
     """
     with _created(into, max(snapshot.raw_size, snapshot.stored_size)) as file:
-        async with _behind("writing", partial(_write, into, file)) as write:
-            await _Reading(snapshot, progress, opening, write).database(chunks)
-        await in_thread(_agree, snapshot, into)
+        async with _behind("syncing", partial(_sync, into)) as sync:
+            async with _behind("writing", partial(_write, into, file, sync)) as write:
+                await _Reading(snapshot, progress, opening, write).database(chunks)
+            await in_thread(_agree, snapshot, into)
 
 
 class _Reading:
@@ -110,7 +114,7 @@ class _Reading:
 
 
 @asynccontextmanager
-async def _behind(name: str, work: Callable[[bytes], None]) -> AsyncGenerator[Callable[[bytes], None]]:
+async def _behind(name: str, work: Callable[[T], None]) -> AsyncGenerator[Callable[[T], None]]:
     """Have a thread of its own work on blocks, a few behind: the loop is too slow a go-between for every mebibyte.
 
     What is given takes a block; it blocks, and raises what an earlier one has failed with. At the end all work is
@@ -123,7 +127,7 @@ async def _behind(name: str, work: Callable[[bytes], None]) -> AsyncGenerator[Ca
         while len(begun) > left:
             begun.popleft().result()
 
-    def take(block: bytes) -> None:
+    def take(block: T) -> None:
         begun.append(thread.submit(work, block))
         wait(BEHIND)
 
@@ -134,16 +138,23 @@ async def _behind(name: str, work: Callable[[bytes], None]) -> AsyncGenerator[Ca
         await in_thread(partial(thread.shutdown, cancel_futures=True))
 
 
-def _write(path: Path, file: BinaryIO, block: bytes) -> None:
-    """Write it, and have the disk begin to take it, so that whoever syncs the file does not wait for all of it.
+def _write(path: Path, file: BinaryIO, sync: Callable[[BinaryIO], None], block: bytes) -> None:
+    """Write it, and have each portion synced meanwhile, so that whoever syncs the file does not wait for all of it.
 
-    That is what Linux does of this advice for pages that are not written yet; they stay in the cache (mm/fadvise.c).
+    To begin the writing-out is not enough: what a device has in its own cache, it may keep there until a sync.
     """
     with explained(path):
         file.write(block)
         file.flush()
-        if sys.platform == "linux" and block:
-            os.posix_fadvise(file.fileno(), file.tell() - len(block), len(block), os.POSIX_FADV_DONTNEED)
+        ends_portion = file.tell() % PORTION < len(block)
+    if ends_portion:
+        sync(file)
+
+
+def _sync(path: Path, file: BinaryIO) -> None:
+    """A failure must end the fetch: the next sync of the file would not tell of it again (fsync(2))."""
+    with explained(path):
+        flush(file.fileno())
 
 
 @contextmanager

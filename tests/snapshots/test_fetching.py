@@ -1,6 +1,7 @@
 from __future__ import annotations
 
 import asyncio
+import errno
 import gzip
 import hashlib
 from contextlib import suppress
@@ -13,7 +14,7 @@ from msgspec.structs import replace
 
 from eco.errors import Corrupt, Refused, Unavailable
 from eco.etcd import bolt
-from eco.snapshots import Archive, naming
+from eco.snapshots import Archive, naming, reading
 from eco.testing import MemoryStore
 from snapshot.file import FileStore
 from tests.snapshots.conftest import Vault, left, pieces, save
@@ -117,6 +118,26 @@ async def test_a_file_that_is_there_is_left_alone(vault: Vault, taken: Taken, tm
 async def test_a_disk_without_room_is_told_before_the_download(vault: Vault, taken: Taken, tmp_path: Path) -> None:
     snapshot = replace(await vault.save(taken.raw), raw_size=1 << 60)
     with pytest.raises(Unavailable, match="make room"):
+        await vault.archive.fetch(snapshot, tmp_path / "db", silent)
+    assert left(tmp_path) == []
+
+
+@pytest.mark.parametrize("failing", [0, -1], ids=["first", "last"])
+async def test_a_portion_that_the_disk_has_not_taken_ends_the_fetch(
+    vault: Vault, taken: Taken, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, failing: int
+) -> None:
+    snapshot = await vault.save(taken.raw)
+    fails = [False] * ((len(taken.raw) - 32) // (1 << 20))
+    fails[failing] = True
+
+    def flush(_descriptor: int) -> None:
+        if fails.pop(0):
+            raise OSError(errno.EIO, "Input/output error")
+
+    monkeypatch.setattr(reading, "PORTION", 1 << 20)
+    monkeypatch.setattr(reading, "flush", flush)
+
+    with pytest.raises(Unavailable, match="fails to read or write"):
         await vault.archive.fetch(snapshot, tmp_path / "db", silent)
     assert left(tmp_path) == []
 
