@@ -285,7 +285,7 @@ def _removed(view: View, memory: Memory, policy: Policy) -> str:
         return ""
     doubt = f"{who}, and whose disk may hold more than is here: start it on that disk"
     if view.presence(names[0]) is None and view.group is not None and view.group.partial:
-        doubt += f" (the provider may have left it out: {view.group.partial})"
+        doubt += f" (it is awaited while the provider knows less than it could: {view.group.partial})"
     way_out = f"--lost {names[0]}" if view.presence(names[0]) is Presence.PRESENT else "--yes"
     return f"awaiting {listed(names)}, {doubt}; or go on without: eco recover {way_out}"
 

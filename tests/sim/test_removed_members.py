@@ -92,7 +92,7 @@ def test_a_provider_that_knows_less_for_a_while_does_not_end_the_wait() -> None:
         stage.provider.partial, c.listed = "the API is away", False
         await stage.for_seconds(200)
         assert generations(stage) == [1]
-        assert "the provider may have left it out: the API is away" in stage.scene()
+        assert "it is awaited while the provider knows less than it could: the API is away" in stage.scene()
 
         stage.provider.partial, c.listed = "", True
         c.power_on()
