@@ -26,7 +26,7 @@ locals {
     snapshot = merge(
       { provider = "s3", bucket = local.bucket },
       local.prefix == "" ? {} : { prefix = local.prefix },
-      try(var.config.snapshot, {}),
+      try({ for key, value in var.config.snapshot : key => value if value != null }, {}),
     )
   })
 

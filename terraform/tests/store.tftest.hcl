@@ -78,6 +78,11 @@ run "the_same_place_in_other_words_is_no_change" {
   command = plan
 
   variables {
-    config = { cluster = "etcd", snapshot = { interval = "10m", prefix = null } }
+    config = { cluster = "etcd", snapshot = { interval = "10m", prefix = null, bucket = null } }
+  }
+
+  assert {
+    condition     = alltrue([for line in ["\"bucket\": \"shared\"", "\"prefix\": \"old/\""] : strcontains(output.user_data, line)])
+    error_message = "New nodes are told another place."
   }
 }
