@@ -22,7 +22,7 @@ variable "size" {
 }
 
 variable "config" {
-  description = "Further keys of eco's configuration, as config.example.yaml has them below `eco:`. A section given here is joined with the module's, key by key, and wins. `cluster` names the folder of the records: the plan refuses a later change, by which the nodes would lose them. The time that a node has to stop does not grow with `snapshot.final-timeout`: it is five minutes, four with `container_image`, which is enough for 2m and 90s. For more, lengthen it in the unit by `before_start`."
+  description = "Further keys of eco's configuration, as config.example.yaml has them below `eco:`. A section given here is joined with the module's, key by key, and wins. `cluster` names the folder of the records: the plan refuses a later change, by which the nodes would lose them. The nodes' rights go by the variable `bucket` alone: another place in `snapshot.bucket` or `snapshot.prefix` needs its own in `policy_arns`. The time that a node has to stop does not grow with `snapshot.final-timeout`: it is five minutes, four with `container_image`, which is enough for 2m and 90s. For more, lengthen it in the unit by `before_start`."
   type        = any
   default     = {}
 }
