@@ -34,6 +34,8 @@ class KmsKey:
         """Touches nothing before the first call. Without an ARN the key is one of this machine's account and region."""
         arn = _ARN.fullmatch(key)
         self._key = key
+        # One that may have a replica leaves it half of the time: who asks may have no more for both.
+        self._deadline = DEADLINE / 2 if _REPLICATED.fullmatch(key) else DEADLINE
         self._kms = Service(Where("kms", arn[1] if arn else ""), 1)
 
     @classmethod
@@ -78,7 +80,7 @@ class KmsKey:
         await self._kms.close()
 
     async def _ask(self, operation: str, *expected: str, **request: object) -> dict[str, Any]:
-        answer = await self._kms.ask(operation, *expected, KeyId=self._key, deadline=DEADLINE, **request)
+        answer = await self._kms.ask(operation, *expected, KeyId=self._key, deadline=self._deadline, **request)
         if answer.keys().isdisjoint(("Plaintext", "Error")):
             raise Unavailable(f"what answers for the key {self._key} is not KMS: is a proxy in between?")
         return answer

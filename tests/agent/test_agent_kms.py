@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 import hashlib
 from contextlib import closing
 from typing import TYPE_CHECKING
@@ -9,6 +10,7 @@ from typing import TYPE_CHECKING
 import pytest
 
 from eco import plugins
+from eco.agent import signing
 from eco.agent.credentials import Credentials, Wish
 from eco.agent.secrets import LOGIN, Secrets
 from eco.cli.doctor import world
@@ -143,6 +145,20 @@ async def test_a_replica_opens_what_was_wrapped_in_a_region_that_is_lost(
             proxy.faults += [lost, aws.Fault("POST", 400, body=f'{{"__type": "{none}"}}', about=f'"{name}"')]
             with pytest.raises(Refused, match="enable it"):
                 await wrapping.unwrap(named, "d3JhcHBlZA==")
+
+
+@pytest.mark.usefixtures("key")
+async def test_a_region_that_is_silent_leaves_the_replica_time_for_the_key_that_signs_tokens(
+    server: Server, addresses: Addresses, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    name, address = f"mrk-{'0' * 32}", addresses.fresh()
+    silent = aws.Fault("POST", 400, body="{}", delay=signing.PATIENCE, about="eu-north-1")
+    with closing(aws.Proxy(address.host, address.client_port, server)) as proxy:
+        monkeypatch.setenv("AWS_ENDPOINT_URL_KMS", proxy.endpoint)
+        proxy.faults += [silent, aws.Fault("POST", 200, body='{"Plaintext": "a2V5"}', about=f'"{name}"')]
+
+        async with asyncio.timeout(signing.PATIENCE):
+            assert await wrapping.unwrap(f"aws:arn:aws:kms:eu-north-1:111122223333:key/{name}", "a2V5") == b"key"
 
 
 async def test_the_doctor_tries_each_key(key: str, server: Server, addresses: Addresses, tmp_path: Path) -> None:
