@@ -1095,7 +1095,7 @@ class View:
         # Nothing is committed without an only voter: that tells of its image, where the records are away.
         # Forced data never was one, and may have lagged as any follower's.
         only = then == {self.my_id} and not (disk.promoting or self.ousted)
-        passed = only and disk.last_index < self.surely_committed
+        passed = only and (disk.last_index < self.surely_committed or self._has_missed_a_roster(disk))
         back = self.reverted | {self.my_id} if older or passed else self.reverted
         if self.my_id not in back or not self.voter_sets:
             return ""
@@ -1107,6 +1107,13 @@ class View:
                 return ""
         few = f"my data is of when the number of voters was {len(then)}, and now it is {len(now)}"
         return f"{few}: it was set back, and would not go by the members that there are"
+
+    def _has_missed_a_roster(self, disk: Disk) -> bool:
+        """Whether a peer has seen me confirmed beside voters of whom my data has removed none. It tells that also while
+        its etcd, for want of a quorum, tells it nothing."""
+        told = (r for peer in self.kin for r in peer.rosters if r.confirmed and r.generation == self.generation)
+        sets = ({voter.member_id for voter in roster.voters} for roster in told)
+        return any(each > {self.my_id} and each.isdisjoint(disk.removed) for each in sets)
 
     @property
     def barred(self) -> str:

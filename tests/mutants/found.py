@@ -3361,6 +3361,14 @@ FOUND = (
         "::test_an_image_of_when_it_was_alone_is_not_started_while_the_store_is_away[bc-60]",
     ),
     mutant(
+        "found: only a peer's log tells of an only voter's image",
+        "eco/core/view.py",
+        " or self._has_missed_a_roster(disk)",
+        "",
+        "tests/sim/test_images_of_all_ages.py"
+        "::test_an_image_of_when_it_was_alone_is_not_started_beside_an_etcd_that_was_never_off[b]",
+    ),
+    mutant(
         "found: an only voter's image awaits no listed peer",
         "eco/core/forgetting.py",
         "_unheard(view) if others else",

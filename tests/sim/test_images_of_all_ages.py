@@ -303,6 +303,34 @@ def test_an_image_of_when_it_was_alone_awaits_what_is_late_beside_the_store(late
     told("a", story)
 
 
+@pytest.mark.parametrize("others", ["b", "bc"])
+def test_an_image_of_when_it_was_alone_is_not_started_beside_an_etcd_that_was_never_off(others: str) -> None:
+    """Without a quorum that one may not answer its agent in time, which cannot tell how far its log goes then."""
+
+    async def story(stage: Stage) -> None:
+        await stage.for_seconds(100)
+        alone = images(stage)
+        stage.provider.desired = 1 + len(others)
+        for name in others:
+            stage.add(name).start_agent()
+        await stage.until(healthy(f"a{others}"), WELL, "grown")
+        await stage.for_seconds(2 * OFTEN)
+        stage.store.down = "503"
+        off(stage, f"a{others[1:]}")
+        put_back(stage, alone, "a")
+        await stage.for_seconds(30)
+
+        on(stage, "a")
+        await stage.for_seconds(60)
+
+        assert stage.machines["a"].process is None
+        stage.store.recover()
+        on(stage)
+        await stage.until(healthy(f"a{others}"), WELL, "well")
+
+    told("a", story)
+
+
 def test_an_only_voter_starts_without_the_store_although_a_listed_machine_is_silent() -> None:
     async def story(stage: Stage) -> None:
         await stage.for_seconds(100)
