@@ -74,17 +74,20 @@ class Fates:
             self._missing.pop(name, None)
             volumes, state = self._volumes.setdefault(name, set()), machine["State"]["Name"]
             disks = [disk["Ebs"] for disk in machine["BlockDeviceMappings"] if "Ebs" in disk]
-            volumes.update(disk["VolumeId"] for disk in disks)
+            attached = {disk["VolumeId"] for disk in disks}
+            volumes.update(attached)
             if state == "terminated":
                 self._ended.add(name)
             elif state not in _ENDING:
                 stays = any(not disk.get("DeleteOnTermination", True) for disk in disks)
                 self._media[name] = Medium.PERSISTENT if stays else Medium.INSTANCE
                 self._ended.discard(name)
+                self._deleted -= attached
+                self._lacking -= attached
 
     def settle(self, asked: Collection[str], there: Collection[str]) -> None:
         """Take in which of the volumes that were asked for exist. One is deleted that two answers in a row lack, as
-        one may be older than the volume; it never comes back."""
+        one may be older than the volume. It is not asked for again, unless an instance that lives has it."""
         lacking = {*asked} - {*there}
         self._deleted |= lacking & self._lacking
         self._lacking = lacking

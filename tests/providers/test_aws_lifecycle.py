@@ -325,6 +325,24 @@ def test_a_volume_that_a_stale_answer_lacks_is_not_deleted() -> None:
         assert (fates.gone, fates.kept) == ((), {"a": ("d",)})
 
 
+@pytest.mark.parametrize("holder", ["a", "b"])
+def test_a_volume_that_stale_answers_have_lacked_exists_once_an_instance_that_lives_has_it(holder: str) -> None:
+    """Its own instance, which EC2 knows again, or the next one."""
+    fates = Fates()
+    fates.recall({"a": ["d"]})
+    for seconds in (0.0, FORGOTTEN):
+        fates.learn({}, seconds)
+    for _ in range(2):
+        fates.settle({"d"}, ())
+
+    fates.learn({holder: machine(volumes="d")}, FORGOTTEN + 2)
+    fates.learn({"a": machine("terminated", volumes="")}, FORGOTTEN + 3)
+
+    assert (fates.gone, fates.kept) == ((), {"a": ("d",)})
+    fates.settle({"d"}, ())
+    assert fates.gone == (), "one answer may be stale"
+
+
 def test_a_volume_that_was_taken_out_before_this_agent_began_is_known_from_the_records() -> None:
     fates = Fates()
     fates.learn({"a": machine(volumes="r")}, 0)
