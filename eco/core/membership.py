@@ -17,6 +17,7 @@ from eco.core.agreement import doubted, odd_one
 from eco.core.model import (
     Data,
     Disk,
+    Group,
     Holding,
     Instance,
     Join,
@@ -363,7 +364,15 @@ def _unwanted(view: View) -> str:
     and the leader's agent may have removed me by a newer list than mine."""
     if view.disk is None or view.disk.data is Data.ABSENT or view.theirs is None:
         return ""
-    if view.group is None:
+    if view.group is None or _may_be_deleted(view.group):
         return "the provider"
     leading = (r for r in view.reports.values() if r.member_id == view.theirs.mine.leader)
     return next((f"the provider of {r.name}" for r in leading if r.listed and view.o.me not in r.listed), "")
+
+
+def _may_be_deleted(group: Group) -> bool:
+    """Whether the provider has named my volume, and does not say that it still exists. A pod that was deleted by force
+    runs on, and is refused by the API server. The next one has its name and its peer URL: each would take the other's
+    learner for its own, and start a second etcd with that id."""
+    could_list = group.volumes != () or group.partial != ""
+    return could_list and group.volume not in {"", *group.volumes}
