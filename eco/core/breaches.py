@@ -150,9 +150,15 @@ def watch_for_originals(view: View, memory: Memory, policy: Policy) -> float:
     return min(policy.beat_watch, policy.alive_watch) if alike else policy.alive_watch
 
 
-def passing(view: View) -> list[str]:
-    """The voters whose data went with their pods, or their slots. That a pod is gone does not tell that it has ended:
-    deleted by force, it may run on behind a partition. And a list that lacks slot and volume may be older than both."""
+def passing(view: View, policy: Policy) -> dict[str, float]:
+    """The voters whose data went with their pods, or their claims, and the seconds for which nobody may have beaten.
+
+    That a pod is gone does not tell that it has ended: deleted by force, it may run on behind a partition. And a list
+    that lacks slot and volume may be older than both. Where a claim was deleted as well, and the slot is there, no
+    more is awaited than a leader's next beat.
+    """
     lost, everyone = {Evidence.WIPED, Evidence.GONE}, (v for voters in view.voter_sets for v in voters)
-    voters = [v for v in everyone if v.medium is Medium.EPHEMERAL or (view.deleted(v) and not view.presence(v.name))]
-    return sorted({v.name for v in voters if view.evidence(v) in lost})
+    voters = [v for v in everyone if view.evidence(v) in lost and (v.medium is Medium.EPHEMERAL or view.deleted(v))]
+    replaced = [v for v in voters if v.medium is not Medium.EPHEMERAL and view.presence(v.name)]
+    brief = min(policy.beat_watch, policy.alive_watch)
+    return {v.name: brief for v in replaced} | {v.name: policy.alive_watch for v in voters if v not in replaced}

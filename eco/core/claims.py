@@ -407,10 +407,11 @@ def _too_soon(view: View, memory: Memory, policy: Policy) -> str:
         return word
     if _word_alone(view):
         return _watching(view, memory, policy.alive_watch, "no disk of the last voters speaks for itself")
-    if pods := passing(view):
-        doubt = f"the old pod of {listed(pods)} may run on, if it was deleted by force"
-        return _watching(view, memory, policy.alive_watch, doubt)
-    return _watching(view, memory, watch_for_originals(view, memory, policy), COPIES)
+    pods, copies = passing(view, policy), watch_for_originals(view, memory, policy)
+    if pods and max(pods.values()) >= copies:
+        doubt = f"the old pod of {listed(sorted(pods))} may run on, if it was deleted by force"
+        return _watching(view, memory, max(pods.values()), doubt)
+    return _watching(view, memory, copies, COPIES)
 
 
 def copied(view: View, memory: Memory, policy: Policy) -> str:

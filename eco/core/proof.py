@@ -255,7 +255,7 @@ def _in_force(view: View, memory: Memory, policy: Policy) -> str:
     if any(view.is_shadowed(v) for v in everyone):
         return "I4: an etcd answers beside frozen data, which may be a copy of its own"
     watched = memory.watched(view.o.now)
-    if watched < (policy.alive_watch if passing(view) else watch_for_originals(view, memory, policy)):
+    if watched < max([watch_for_originals(view, memory, policy), *passing(view, policy).values()]):
         return "I4: deleted pods or the originals of copies may run on: the registry was not watched for long enough"
     word = {Evidence.GONE, Evidence.GIVEN_UP}
     told = [v for v in everyone if view.evidence(v) in word or _unproven_wipe(view, v)]

@@ -1075,8 +1075,8 @@ FOUND = (
     mutant(
         "found: whole copies found at once",
         "eco/core/breaches.py",
-        "min(policy.beat_watch, policy.alive_watch)",
-        "0.0",
+        "min(policy.beat_watch, policy.alive_watch) if alike",
+        "0.0 if alike",
         "tests/sim/test_copied_machines.py::test_whole_copies_of_an_idle_cluster_begin_nothing_while_it_beats",
     ),
     mutant(
@@ -1866,9 +1866,16 @@ FOUND = (
     mutant(
         "found: an old list is believed at once",
         "eco/core/breaches.py",
-        "(view.deleted(v) and not view.presence(v.name))",
-        "False",
+        "is not Medium.EPHEMERAL and view.presence(v.name)]",
+        "is not Medium.EPHEMERAL]",
         "tests/sim/test_old_lists.py::test_voters_that_are_newer_than_the_list_are_not_gone",
+    ),
+    mutant(
+        "found: a pod whose claim was deleted has ended",
+        "eco/core/breaches.py",
+        "{v.name: brief for v in replaced}",
+        "{v.name: 0.0 for v in replaced}",
+        "tests/sim/test_pods_that_run_on.py::test_no_cluster_is_founded_beside_a_majority_whose_claims_were_deleted_too",
     ),
     mutant(
         "found: a copy lacks for its original",

@@ -11,7 +11,7 @@ from eco.core.model import Medium
 from eco.sim.disk import Volume
 from eco.sim.ports import Port, StageProvider
 from eco.sim.stage import Stage, healthy
-from tests.sim.stories import BORN, LONG, SEED, followers, played
+from tests.sim.stories import BORN, LONG, SEED, followers, generations, played
 
 if TYPE_CHECKING:
     from eco.core.model import Group
@@ -33,7 +33,8 @@ def delete_by_force(old: Machine, monkeypatch: pytest.MonkeyPatch, *, refused: b
         if provider is agent.world.provider and refused:
             return replace(last, volumes=(), partial="the API server says 401: Unauthorized")
         group = stage.provider.group(stage.loop.time())
-        existing = tuple(volume for volume in group.volumes if volume != mine)
+        deleted = {stage.provider.name_of(m.volume) for m in stage.machines.values() if not m.listed}
+        existing = tuple(volume for volume in group.volumes if volume not in deleted)
         return replace(last if provider is agent.world.provider else await plain(provider), volumes=existing)
 
     async def at_home(address: str, patience: float) -> Machine:
@@ -73,3 +74,32 @@ def test_it_does_not_join_again_under_the_name_of_the_next_one(
     stage = Stage(SEED, "abc")
     stage.provider.claims, stage.provider.medium = True, medium
     played(stage, story)
+
+
+@pytest.mark.parametrize("seed", [6, 7, 14, 20])
+def test_no_cluster_is_founded_beside_a_majority_whose_claims_were_deleted_too(
+    monkeypatch: pytest.MonkeyPatch, seed: int
+) -> None:
+    """The new pods prove their disks empty at once. With these dice the old ones' next sign of life is late."""
+
+    async def story() -> None:
+        stage.start()
+        await stage.until(healthy("abc"), BORN, "born")
+        await stage.for_seconds(30 + 1.3 * seed)
+        old = [stage.machines[name] for name in "bc"]
+
+        for machine in old:
+            delete_by_force(machine, monkeypatch, refused=True)
+        stage.network.parts = {machine.name: 1 for machine in old}
+        await stage.for_seconds(LONG)
+
+        assert generations(stage) == [1]
+        for machine in old:
+            machine.lose_power()
+            machine.volume.wipe()
+        await stage.until(lambda _: generations(stage)[-1] > 1, LONG, "founded, once they have ended")
+
+    monkeypatch.setattr("eco.sim.ports.PROVIDER_PACE", PACE)
+    stage = Stage(seed, "abc")
+    stage.provider.claims = True
+    played(stage, story, loses=True)
