@@ -17,7 +17,6 @@ from eco.core.agreement import doubted, odd_one
 from eco.core.model import (
     Data,
     Disk,
-    Group,
     Holding,
     Instance,
     Join,
@@ -349,6 +348,8 @@ def _ask_to_join(view: View, me: Instance) -> Step:
         return Hold(f"the cluster has its {view.group.desired} members; I wait to replace one")
     if unlisted := _unwanted(view):
         return Hold(f"my member was removed or is of no use; {unlisted} has to list me before I join anew")
+    if doubt := _may_be_deleted(view):
+        return Hold(f"my member was removed or is of no use; {doubt}")
     if view.foreign:
         return Hold("the registry belongs to another owner")
     url = view.o.peer_url
@@ -364,15 +365,22 @@ def _unwanted(view: View) -> str:
     and the leader's agent may have removed me by a newer list than mine."""
     if view.disk is None or view.disk.data is Data.ABSENT or view.theirs is None:
         return ""
-    if view.group is None or _may_be_deleted(view.group):
+    if view.group is None:
         return "the provider"
     leading = (r for r in view.reports.values() if r.member_id == view.theirs.mine.leader)
     return next((f"the provider of {r.name}" for r in leading if r.listed and view.o.me not in r.listed), "")
 
 
-def _may_be_deleted(group: Group) -> bool:
-    """Whether the provider has named my volume, and does not say that it still exists. A pod that was deleted by force
-    runs on, and is refused by the API server. The next one has its name and its peer URL: each would take the other's
-    learner for its own, and start a second etcd with that id."""
-    could_list = group.volumes != () or group.partial != ""
-    return could_list and group.volume not in {"", *group.volumes}
+def _may_be_deleted(view: View) -> str:
+    """Why I wait, where the provider has named the volume of my data, and does not say that it still exists.
+
+    A pod that was deleted by force runs on, and is refused by the API server. The next one has its name and its peer
+    URL: each would take the other's learner for its own, and start a second etcd with that id.
+    """
+    group = view.group
+    if group is None or view.disk is None or view.disk.data is Data.ABSENT:
+        return ""
+    if not (group.volumes or group.partial) or group.volume in {"", *group.volumes}:
+        return ""
+    unseen = f"the provider does not confirm my volume {group.volume} ({group.partial or 'it is not listed'})"
+    return f"{unseen}, as when a pod was deleted by force and runs on; if this one was not, restart it"

@@ -55,10 +55,12 @@ async def fetch(
     of the file then.
     """
     with _created(into, max(snapshot.raw_size, snapshot.stored_size)) as file:
-        async with _behind("syncing", partial(_sync, into)) as sync:
-            async with _behind("writing", partial(_write, into, file, sync)) as write:
-                await _Reading(snapshot, progress, opening, write).database(chunks)
-            await in_thread(_agree, snapshot, into)
+        async with (
+            _behind("syncing", partial(_sync, into)) as sync,
+            _behind("writing", partial(_write, into, file, sync)) as write,
+        ):
+            await _Reading(snapshot, progress, opening, write).database(chunks)
+        await in_thread(_agree, snapshot, into)  # after the syncs: what the disk has lost does not condemn a snapshot
 
 
 class _Reading:

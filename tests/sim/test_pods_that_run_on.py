@@ -65,6 +65,7 @@ def test_it_does_not_join_again_under_the_name_of_the_next_one(
         files = old.volume.files
 
         delete_by_force(old, monkeypatch, refused=refused)
+        await stage.until(lambda _: "does not confirm my volume" in stage.scene(), LONG, "held back", every=0.1)
         await stage.for_seconds(LONG)
 
         assert old.volume.files is files

@@ -4,6 +4,7 @@ import asyncio
 import errno
 import gzip
 import hashlib
+import os
 from contextlib import suppress
 from datetime import timedelta
 from typing import TYPE_CHECKING
@@ -130,8 +131,9 @@ async def test_a_portion_that_the_disk_has_not_taken_ends_the_fetch(
     fails = [False] * ((len(taken.raw) - 32) // (1 << 20))
     fails[failing] = True
 
-    def flush(_descriptor: int) -> None:
+    def flush(descriptor: int) -> None:
         if fails.pop(0):
+            os.pwrite(descriptor, bytes(1 << 20), 0)  # what was not written out is gone from the cache, too
             raise OSError(errno.EIO, "Input/output error")
 
     monkeypatch.setattr(reading, "PORTION", 1 << 20)
