@@ -147,7 +147,7 @@ def watch_for_originals(view: View, memory: Memory, policy: Policy) -> float:
         return 0.0
     whole = complete(view, memory) or (view.alone and not view.reverted)
     alike = whole and all(sum(map(view.is_on_its_volume, voters)) >= majority(len(voters)) for voters in sets)
-    return min(policy.beat_watch, policy.alive_watch) if alike else policy.alive_watch
+    return policy.brief_watch if alike else policy.alive_watch
 
 
 def passing(view: View, policy: Policy) -> dict[str, float]:
@@ -160,5 +160,5 @@ def passing(view: View, policy: Policy) -> dict[str, float]:
     lost, everyone = {Evidence.WIPED, Evidence.GONE}, (v for voters in view.voter_sets for v in voters)
     voters = [v for v in everyone if view.evidence(v) in lost and (v.medium is Medium.EPHEMERAL or view.deleted(v))]
     replaced = [v for v in voters if v.medium is not Medium.EPHEMERAL and view.presence(v.name)]
-    brief = min(policy.beat_watch, policy.alive_watch)
-    return {v.name: brief for v in replaced} | {v.name: policy.alive_watch for v in voters if v not in replaced}
+    brief = {v.name: policy.brief_watch for v in replaced}
+    return brief | {v.name: policy.alive_watch for v in voters if v not in replaced}

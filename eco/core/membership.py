@@ -346,9 +346,7 @@ def _ask_to_join(view: View, me: Instance) -> Step:
     staying = [m for m in view.voters if not reason_to_leave(view, m)]
     if view.group is not None and len(staying) >= view.group.desired:
         return Hold(f"the cluster has its {view.group.desired} members; I wait to replace one")
-    if unlisted := _unwanted(view):
-        return Hold(f"my member was removed or is of no use; {unlisted} has to list me before I join anew")
-    if doubt := _may_be_deleted(view):
+    if doubt := _unwanted(view):
         return Hold(f"my member was removed or is of no use; {doubt}")
     if view.foreign:
         return Hold("the registry belongs to another owner")
@@ -361,25 +359,21 @@ def _ask_to_join(view: View, me: Instance) -> Step:
 
 
 def _unwanted(view: View) -> str:
-    """Whose list has to name me first. A join sets my data aside, which lends nothing to a recovery then (decision 52);
-    and the leader's agent may have removed me by a newer list than mine."""
-    if view.disk is None or view.disk.data is Data.ABSENT or view.theirs is None:
-        return ""
-    if view.group is None:
-        return "the provider"
-    leading = (r for r in view.reports.values() if r.member_id == view.theirs.mine.leader)
-    return next((f"the provider of {r.name}" for r in leading if r.listed and view.o.me not in r.listed), "")
+    """Why a node with data does not join yet; "" when it may.
 
-
-def _may_be_deleted(view: View) -> str:
-    """Why I wait, where the provider has named the volume of my data, and does not say that it still exists.
-
-    A pod that was deleted by force runs on, and is refused by the API server. The next one has its name and its peer
-    URL: each would take the other's learner for its own, and start a second etcd with that id.
+    A join sets my data aside, which lends nothing to a recovery then (decision 52); and the leader's agent may have
+    removed me by a newer list than mine. And a pod that was deleted by force runs on, and is refused by the API server.
+    The next one has its name and its peer URL: each would take the other's learner for its own, and start a second etcd
+    with that id.
     """
     group = view.group
-    if group is None or view.disk is None or view.disk.data is Data.ABSENT:
+    if view.disk is None or view.disk.data is Data.ABSENT or view.theirs is None:
         return ""
+    if group is None:
+        return "the provider has to list me before I join anew"
+    leading = (r for r in view.reports.values() if r.member_id == view.theirs.mine.leader)
+    if omitting := next((r.name for r in leading if r.listed and view.o.me not in r.listed), ""):
+        return f"the provider of {omitting} has to list me before I join anew"
     if not (group.volumes or group.partial) or group.volume in {"", *group.volumes}:
         return ""
     unseen = f"the provider does not confirm my volume {group.volume} ({group.partial or 'it is not listed'})"

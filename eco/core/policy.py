@@ -60,6 +60,11 @@ class Policy(Struct, frozen=True):
     """How old the newest snapshot may be before another version of etcd is started."""
 
     @property
+    def brief_watch(self) -> float:
+        """How long the `alive` counter is watched where no more than a leader's next beat is awaited."""
+        return min(self.beat_watch, self.alive_watch)
+
+    @property
     def first_election(self) -> float:
         """How much longer than `start_patience` a cold start waits for the longest log to lead: five election timeouts,
         for its etcd's start and two elections of the longest kind."""

@@ -1075,7 +1075,7 @@ FOUND = (
     mutant(
         "found: whole copies found at once",
         "eco/core/breaches.py",
-        "min(policy.beat_watch, policy.alive_watch) if alike",
+        "policy.brief_watch if alike",
         "0.0 if alike",
         "tests/sim/test_copied_machines.py::test_whole_copies_of_an_idle_cluster_begin_nothing_while_it_beats",
     ),
@@ -1873,7 +1873,7 @@ FOUND = (
     mutant(
         "found: a pod whose claim was deleted has ended",
         "eco/core/breaches.py",
-        "{v.name: brief for v in replaced}",
+        "{v.name: policy.brief_watch for v in replaced}",
         "{v.name: 0.0 for v in replaced}",
         "tests/sim/test_pods_that_run_on.py::test_no_cluster_is_founded_beside_a_majority_whose_claims_were_deleted_too",
     ),
