@@ -81,6 +81,9 @@ class Passing:
     def feed(self, chunk: bytes | memoryview) -> None:
         """Take in what comes next, of any length. Raises `Corrupt` when no database begins like this."""
         self._length += len(chunk)
+        if self._passed and not self._rest and len(chunk) % self._passed.meta.page_size == 0:
+            self._passed.take(chunk)  # as nearly all come; a copy would need fresh memory, which is dear (eco.memory)
+            return
         for at in range(0, len(chunk), _STEP):
             self._rest += memoryview(chunk)[at : at + _STEP]
             if self._passed or len(self._rest) >= 2 * LARGEST_PAGE:
@@ -159,7 +162,7 @@ class _Passed:
             number = fact
         raise self._kept.missing(f"page {root} does not lead to a last revision")
 
-    def take(self, data: bytearray) -> None:
+    def take(self, data: bytes | bytearray | memoryview) -> None:
         """Look at the next whole pages; what comes behind the last one that counts is ignored."""
         size = self.meta.page_size
         number = len(self._facts)

@@ -7,6 +7,7 @@ start must not wait for. Nothing of grpc is seen outside.
 from __future__ import annotations
 
 import asyncio
+import io
 import time
 from contextlib import suppress
 from operator import attrgetter
@@ -299,14 +300,13 @@ class _Stream:
     def _gathered(self) -> bytes:
         time.sleep(min(REST * (time.monotonic() - self._rested), LONGEST_REST))
         self._rested = time.monotonic()
-        gathered, size = [], 0
+        gathered = io.BytesIO()  # messages that were kept would have the heap grow and shrink with every block
         for message in self._call:
             self._heard = time.monotonic()
-            gathered.append(message.blob)
-            size += len(message.blob)
-            if size >= _BLOCK:
+            gathered.write(message.blob)
+            if gathered.tell() >= _BLOCK:
                 break
-        return b"".join(gathered)
+        return gathered.getvalue()
 
 
 def _channel(url: str, tls: Tls | None, more: tuple[tuple[str, int], ...] = (), *, of: Any = grpc.aio) -> Any:

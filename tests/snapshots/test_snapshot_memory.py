@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import mmap
 import random
 import sys
 from typing import TYPE_CHECKING
@@ -22,7 +23,7 @@ DATABASE, MEMORY, KEPT = 300 << 20, 150 << 20, 90 << 20
 """Bytes: what there is to save at least, what it may take at most, and what of that when a snapshot is through."""
 
 RUN = """
-import asyncio, sys
+import asyncio, resource, sys
 from pathlib import Path
 from eco.etcd.client import EtcdClient
 from eco.snapshots import Archive
@@ -34,10 +35,10 @@ async def main(url, home):
         client.snapshot((url,)), generation=1, cluster_id="c", registry_id="r", by="a", etcd_version="3.6.14",
         members=(), progress=lambda _: None)
     await client.close()
-    kept = said("VmRSS")
+    kept, faults = said("VmRSS"), resource.getrusage(resource.RUSAGE_SELF).ru_minflt
     await archive.fetch(snapshot, home / "db", lambda _: None)
     await archive.verify(snapshot, lambda _: None, home)
-    print(snapshot.raw_size, kept, said("VmHWM"))
+    print(snapshot.raw_size, kept, said("VmHWM"), faults)
 
 def said(word):
     line = next(line for line in open("/proc/self/status") if line.startswith(word))
@@ -57,8 +58,10 @@ async def test_a_large_database_passes_through_little_memory(
     async with serving([server], client):
         for number in range(DATABASE >> 20):
             await put(client, server, str(number), noise.randbytes(1 << 20))
-        size, kept, peak = map(int, (await output(sys.executable, "-c", RUN, server.at.client_url, tmp_path)).split())
+        told = await output(sys.executable, "-c", RUN, server.at.client_url, tmp_path)
+    size, kept, peak, faults = map(int, told.split())
 
     assert size > DATABASE
     assert peak < MEMORY
     assert kept < KEPT
+    assert faults * mmap.PAGESIZE < 3.5 * size, "each block is copied into fresh memory more often than it has to be"
