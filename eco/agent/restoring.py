@@ -218,6 +218,8 @@ class Restoring:
         """All that were there when my log was tried. None until it was: a person may have mended it before I began."""
         self._barren: dict[str, Snapshot] = {}
         """The snapshots that gave nothing, as they were listed then, by their keys."""
+        self._listed: set[str] = set()
+        """The keys of the last list that was known, the original's backups among them."""
 
     @property
     def work(self) -> Work:
@@ -235,10 +237,14 @@ class Restoring:
 
     def reconsider(self, lenders: set[str], snapshots: tuple[Snapshot, ...] | None = None) -> None:
         """Let my log count again where one of these peers, who have databases, was away when it gave nothing; or one of
-        the `snapshots`, where those are known. And a snapshot that has grown since it gave nothing."""
+        the `snapshots`, where those are known. And a snapshot that has grown since it gave nothing, or is listed
+        anew: the archive passes over what it has found corrupt, until that may be another."""
         keys = self._helps.snapshots if snapshots is None else frozenset(s.key for s in snapshots if not s.original)
         self._helps = _Helps(frozenset(lenders), keys)
         again = {key for key, snapshot in self._barren.items() if snapshot.grew(snapshots or ())}
+        if snapshots is not None:
+            before, self._listed = self._listed, {snapshot.key for snapshot in snapshots}
+            again |= self._listed - before
         if self._is_untried:
             again.add(MEMBER)
         self._work = replace(self._work, hopeless={k: v for k, v in self._work.hopeless.items() if k not in again})

@@ -100,6 +100,8 @@ class Archive:
         self._broken: dict[str, Refused | Corrupt] = {}
         self._condemned: dict[Snapshot, str] = {}
         """Those that were fetched and found corrupt, as they were listed then, with the reason."""
+        self._halves: set[Snapshot] = set()
+        """Those of them that were not whole then."""
         self._opened = ""
         self._bare: dict[str, datetime] = {}
         """Since when data has been seen without its manifest."""
@@ -118,7 +120,10 @@ class Archive:
         await self._learn(keys)
         there = keys | {name for name, _ in originals}
         snapshots = [*self._known.values(), *(naming.original(name, size) for name, size in originals)]
-        self._condemned = {s: why for s, why in self._condemned.items() if s.key in there and not s.grew(snapshots)}
+        whole = {half for half in tuple(self._halves) if not await self._unfinished(half)}
+        still = {s for s in self._condemned.keys() - whole if s.key in there and not s.grew(snapshots)}
+        self._condemned = {s: why for s, why in self._condemned.items() if s in still}
+        self._halves &= still
         corrupt = {snapshot.key: why for snapshot, why in self._condemned.items()}
         good = naming.ranked([each for each in snapshots if each.key not in corrupt])
         lived = max(map(naming.generation, self._known.keys() | self._broken.keys()), default=0)
@@ -333,9 +338,12 @@ class Archive:
             log.warning("The snapshot %s is fetched again: %s", snapshot.key, fault, extra={"event": "snapshot.again"})
         else:
             return
+        is_half = await self._unfinished(snapshot) != ""  # asked before: the copy may end while it is read
         try:
             await self._fetch(snapshot, into, progress)
         except Corrupt as fault:
+            if is_half:
+                self._halves.add(snapshot)
             self._condemned[snapshot] = str(fault)
             log.warning("The snapshot %s is corrupt: %s", snapshot.key, fault, extra={"event": "snapshot.corrupt"})
             raise Corrupt(f"the snapshot {snapshot.key} is corrupt: {fault}") from fault

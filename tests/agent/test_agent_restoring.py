@@ -130,6 +130,7 @@ async def test_a_corrupt_source_is_hopeless_and_the_next_one_is_tried(site: Site
 async def test_a_snapshot_is_hopeless_until_it_is_listed_with_more_bytes(site: Site) -> None:
     a = await frozen(site)
     a.archive.fault = Corrupt("it ends too early")
+    a.restoring.reconsider(set(), (SNAPSHOT,))
     await a.restoring.begin(job(a, of=SNAPSHOT))
     await idle(a)
 
@@ -137,6 +138,22 @@ async def test_a_snapshot_is_hopeless_until_it_is_listed_with_more_bytes(site: S
         a.restoring.reconsider(set(), (replace(SNAPSHOT, stored_size=SNAPSHOT.stored_size + more),))
 
         assert list(a.restoring.work.hopeless) == hopeless
+
+
+async def test_or_until_it_is_listed_anew(site: Site) -> None:
+    """The archive passes over what it has found corrupt, until that is whole, or was taken out and put back."""
+    a = await frozen(site)
+    a.archive.fault = Corrupt("it ends too early")
+    a.restoring.reconsider(set(), (SNAPSHOT,))
+    await a.restoring.begin(job(a, of=SNAPSHOT))
+    await idle(a)
+
+    for listed in (None, (SNAPSHOT,), (), None):
+        a.restoring.reconsider(set(), listed)
+        assert list(a.restoring.work.hopeless) == [SNAPSHOT.key]
+    a.restoring.reconsider(set(), (SNAPSHOT,))
+
+    assert a.restoring.work.hopeless == {}
 
 
 async def test_a_database_that_is_none_is_hopeless(site: Site) -> None:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+from contextlib import nullcontext
 from typing import TYPE_CHECKING
 
 import pytest
@@ -35,6 +36,26 @@ async def test_one_of_ours_is_passed_over_until_it_is_whole(tmp_path: Path, take
     assert f"has {size} of its {len(whole):,} bytes" in half.condemned[naming.manifest_key(newer.key)]
     assert f"counts as soon as it is whole: {newer.key} has {size} of" in half.remedy()
     assert (done.snapshots, done.condemned) == ((older, newer), {})
+
+
+async def test_an_older_one_that_was_fetched_half_counts_again_once_it_is_whole(tmp_path: Path, taken: Taken) -> None:
+    """As one that is ordered, or that a log is to go on from."""
+    archive = Archive(FileStore(tmp_path), "prod")
+    older, newer = await save(archive, pieces(taken.raw)), await save(archive, pieces(taken.raw))
+    file = tmp_path / "prod" / older.key
+    whole = file.read_bytes()
+
+    for copied, counts in ((whole, True), (whole[::-1], False)):
+        file.write_bytes(copied[:99])
+        with pytest.raises(Corrupt):
+            await archive.verify(older, lambda _: None)
+        assert list((await archive.look()).condemned) == [older.key]
+
+        file.write_bytes(copied)
+        assert (await archive.look()).snapshots == (older, newer)
+        with nullcontext() if counts else pytest.raises(Corrupt):
+            await archive.verify(older, lambda _: None)
+        assert (older in (await archive.look()).snapshots) == counts
 
 
 async def test_one_whose_manifest_comes_first_does_not_pass_for_tried(tmp_path: Path, taken: Taken) -> None:
