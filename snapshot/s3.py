@@ -21,6 +21,7 @@ once, so that its first version counts. What we delete ourselves gets a last ver
 from __future__ import annotations
 
 import asyncio
+import re
 from collections import deque
 from contextlib import aclosing, suppress
 from dataclasses import dataclass, field
@@ -78,7 +79,7 @@ _SNAPSHOTS = "snapshots/"
 """Below it one object is written twice; elsewhere `alive` is, all the time, and each listing would show all of them."""
 _POINTER = f"/{_SNAPSHOTS}newest.json"
 """That one: its last version counts."""
-_CHARTERS = "charters/"
+_CHARTER = re.compile(r"charters/[0-9][^/]*")
 """A cluster's folder without any is listed with the snapshots that others have deleted: a birth goes by that list."""
 _FAREWELL = b"eco has deleted this"
 _UNVERSIONED = "null"
@@ -205,7 +206,7 @@ class S3Store:
                 if size == len(_FAREWELL) and name.startswith(f"{folder}{_SNAPSHOTS}"):
                     continue
                 there.append(name)
-                lived |= name.startswith(f"{folder}{_CHARTERS}") and is_key(name)
+                lived |= bool(_CHARTER.fullmatch(name.removeprefix(folder))) and is_key(name)
                 kept += name.startswith(f"{folder}{_SNAPSHOTS}")
                 if lived and kept >= self.page // 2:
                     return [*there, *[name async for name, _ in self._listed(at, StartAfter=f"{at}{_SNAPSHOTS}~")]]

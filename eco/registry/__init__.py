@@ -92,10 +92,12 @@ _DEED = re.compile(r"owners/([0-9]{8})\.json")
 _CHARTER = re.compile(r"charters/([0-9]{8})\.json")
 _ROSTER = re.compile(r"rosters/([0-9]{8})/([0-9]{8})(?:\.confirmed)?\.json")
 _CONFIRMED = ".confirmed.json"
-_GREETING = re.compile(r"greetings/([^/]+)\.json")
+_TOPMOST = "|".join(map(re.escape, (_OWNER, _BEAT, TRIED, SIGHTING)))
+"""In one of our folders these are of a cluster that is called like it, and whose store is our folder."""
+_GREETING = re.compile(rf"greetings/(?!{_TOPMOST})([^/]+)\.json")
 _ORDER = re.compile(r"orders/([0-9]{8})/([0-9]{4})\.json")
 _AUTHORITY = re.compile(r"tls/([0-9]{8})\.json")
-_SECRET = re.compile(r"secrets/[^/]+\.json")
+_SECRET = re.compile(rf"secrets/(?!{_TOPMOST})[^/]+\.json")
 _MOST_ORDERS = 9999
 _MOST_LOST = 1000
 
@@ -553,7 +555,7 @@ class Registry:
         """Be sure that the registry is ours; make it so where nobody has."""
         keys = await self._list("")  # first: the owner object is written before any charter
         held = await self._read(Owner, _OWNER)
-        if held is None and any(where.startswith("charters/") for where in keys):
+        if held is None and any(map(_CHARTER.fullmatch, keys)):
             raise Refused(f"the registry has charters and no {_OWNER}; a member that has it in its stamp repairs it")
         if held is None:
             held = await self._settle(self._owner(self._drawn() + self._drawn(), owner))

@@ -470,9 +470,13 @@ class S3UnderFaults:
         assert await store.list("k/snapshots/") == ()
         assert await store.read(key) is None
 
+    @pytest.mark.parametrize("inner", ["b", "charters", "snapshots"])
     async def test_a_bucket_that_was_emptied_still_tells_that_a_cluster_has_lived(
-        self, versions: Place, store: Store, server: Server
+        self, versions: Place, store: Store, server: Server, inner: str
     ) -> None:
+        """Whatever another one is called whose store is its folder."""
+        for key in ("cluster.json", "charters/00000001.json", "snapshots/00000002/00000000000000ff-x.json"):
+            assert await store.create(f"k/{inner}/{key}", b"{}")
         for key in ("k/charters/00000001.json", "k/snapshots/00000001/00000000000000ff-x.json"):
             assert await store.create(key, b"{}")
             await server.ask("delete_object", Bucket=versions.settings["bucket"], Key=key)
