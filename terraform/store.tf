@@ -2,13 +2,19 @@
 # rollback restores: with another place in it, those that run could store no snapshot and admit no successor.
 
 locals {
+  # What else `config.snapshot` says of the place, where that is not the default.
+  elsewhere = [
+    for key, default in { provider = "s3", endpoint = "", dir = "" } : "${key}=${var.config.snapshot[key]}"
+    if try(coalesce(var.config.snapshot[key]), default) != default
+  ]
+
   wanted_store = {
     name         = var.name
     cluster      = tostring(try(var.config.cluster, var.name))
     makes_bucket = local.makes_bucket
     bucket       = local.makes_bucket ? "" : var.bucket.name
     prefix       = local.makes_bucket ? "" : var.bucket.prefix
-    snapshot     = join(",", [for key in ["bucket", "prefix"] : "${key}=${try(coalesce(var.config.snapshot[key]), "")}"])
+    snapshot     = join(",", [for key in ["bucket", "prefix"] : "${key}=${try(coalesce(var.config.snapshot[key]), "")}"], local.elsewhere)
   }
 
   # Rights and package go by this, and not by the variables: where no plan can know those, the refusal comes during the apply,

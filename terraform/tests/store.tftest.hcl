@@ -63,6 +63,26 @@ run "another_prefix_by_way_of_the_configuration_is_refused" {
   expect_failures = [terraform_data.store]
 }
 
+run "another_server_is_refused" {
+  command = plan
+
+  variables {
+    config = { snapshot = { endpoint = "https://minio.example:9000" } }
+  }
+
+  expect_failures = [terraform_data.store]
+}
+
+run "another_kind_of_store_is_refused" {
+  command = plan
+
+  variables {
+    config = { snapshot = { provider = "file" } }
+  }
+
+  expect_failures = [terraform_data.store]
+}
+
 run "another_name_is_refused_with_the_same_records_too" {
   command = plan
 
@@ -78,7 +98,7 @@ run "the_same_place_in_other_words_is_no_change" {
   command = plan
 
   variables {
-    config = { cluster = "etcd", snapshot = { interval = "10m", prefix = null, bucket = null } }
+    config = { cluster = "etcd", snapshot = { interval = "10m", provider = "s3", endpoint = null, prefix = null, bucket = null } }
   }
 
   assert {
