@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from tests.mutants.mutant import mutant
 
-VETTING, PROOF, VIEW = "eco/core/vetting.py", "eco/core/proof.py", "eco/core/view.py"
+VETTING, PROOF = "eco/core/vetting.py", "eco/core/proof.py"
 RESEEDING, SURVIVORS = "eco/core/reseeding.py", "eco/core/survivors.py"
 MEMBERSHIP, MEMORY = "eco/core/membership.py", "eco/core/memory.py"
 
@@ -18,42 +18,42 @@ SOURCES = "tests/core/test_recovery_sources.py::test_"
 FACTS = (
     mutant(
         "who is not heard of is gone",
-        VIEW,
+        "eco/core/view/evidence.py",
         "if report is None and self.gone(voter):",
         "if report is None:",
         f"{ENDS}who_survives_of_the_last_recorded_voters_does_not_claim_while_a_planned_set_may_live",
     ),
     mutant(
         "a deleted claim proves that its volume is lost",
-        VIEW,
+        "eco/core/view/instances.py",
         "if self.deleted(voter) and (self.presence(voter.name) is None or voter.medium is Medium.EPHEMERAL):",
         "if self.deleted(voter):",
         "tests/core/test_deleted_volumes.py::test_a_claim_may_be_made_anew_on_the_volume_of_then",
     ),
     mutant(
         "who is not on my list is off everybody's",
-        VIEW,
+        "eco/core/view/instances.py",
         "if not self.wanted or name in self.wanted:",
         "if True:",
         f"{LIVES}a_leader_with_yesterdays_list_removes_nobody_whom_others_have_on_theirs",
     ),
     mutant(
         "a provider's word counts against an etcd that answers",
-        VIEW,
+        "eco/core/view/evidence.py",
         "if self._answers(voter):",
         "if self._answers(voter) and not self.gone(voter):",
         f"{LIVES}a_provider_that_calls_a_living_voter_gone_is_not_believed_for_one_unanswered_look",
     ),
     mutant(
         "whoever answers is healthy, whichever leader it follows",
-        VIEW,
+        "eco/core/view/serving.py",
         "if s.leader and s.leader == cluster.mine.leader}",
         "}",
         f"{LIVES}a_member_that_follows_another_leader_counts_for_no_quorum",
     ),
     mutant(
         "a node moves to a registry that no member of its cluster belongs to",
-        VIEW,
+        "eco/core/view/facts.py",
         "return len(ours) == 1 and any(",
         "return len(ours) == 1 or any(",
         "tests/core/test_apart.py::test_nobody_moves_to_a_registry_that_no_member_of_its_cluster_belongs_to",
@@ -67,21 +67,21 @@ FACTS = (
     ),
     mutant(
         "a newer generation that only a peer knows of does not count",
-        VIEW,
+        "eco/core/view/generations.py",
         "known += [r.generation for r in self.reports.values() if ours and r.registry_id == ours]",
         "",
         f"{LIVES}a_machine_that_was_off_for_months_does_not_start_its_old_generation",
     ),
     mutant(
         "a burnt number is claimed again",
-        VIEW,
+        "eco/core/view/generations.py",
         "return 1 + max(charter.number for charter in self.registry.charters)",
         "return 1 + (self.charter.number if self.charter else 0)",
         f"{ENDS}who_was_frozen_for_a_burnt_number_is_not_frozen_for_the_next",
     ),
     mutant(
         "learners count for a quorum",
-        VIEW,
+        "eco/core/view/serving.py",
         "return tuple(m for m in self.cluster.members if not m.is_learner) if self.cluster else ()",
         "return self.cluster.members if self.cluster else ()",
         f"{LIVES}the_roster_is_written_before_the_learner_is_promoted",

@@ -25,7 +25,7 @@ NEVER_SERVED = (
 FOUND = (
     mutant(
         "found: who was about to join is awaited for an earlier generation",
-        "eco/core/view.py",
+        "eco/core/view/evidence.py",
         "(newer >= generation or self._joining(voter.name))",
         "newer >= generation",
         f"{UNRECORDED}a_node_that_was_about_to_join_is_not_awaited_for_what_it_held_before_it_was_wiped",
@@ -60,7 +60,7 @@ FOUND = (
     ),
     mutant(
         "found: a renamed group keeps out of its own store",
-        "eco/core/view.py",
+        "eco/core/view/generations.py",
         'return theirs not in ("", self.my_registry) or',
         'return self.foreign or theirs not in ("", self.my_registry) or',
         f"{MISTAKES}a_cluster_whose_group_is_renamed_still_beats_and_takes_its_final_snapshot",
@@ -74,7 +74,7 @@ FOUND = (
     ),
     mutant(
         "found: a cluster is adopted below its old snapshots",
-        "eco/core/view.py",
+        "eco/core/view/generations.py",
         "self.registry.lived + 1)",
         "1)",
         f"{MISTAKES}a_cluster_that_is_adopted_again_comes_after_its_old_snapshots",
@@ -200,7 +200,7 @@ FOUND = (
     ),
     mutant(
         "found: a member is not known by the node that runs it",
-        "eco/core/view.py",
+        "eco/core/view/members.py",
         "return running or self",
         "return self",
         "tests/sim/test_nameless_voters.py",
@@ -277,7 +277,7 @@ FOUND = (
     ),
     mutant(
         "found: the join of another node is started",
-        "eco/core/view.py",
+        "eco/core/view/facts.py",
         'disk.stamp.join.name not in ("", self.o.me)',
         "False",
         f"{EXCHANGED}a_voter_does_not_start_on_the_join_of_another",
@@ -331,7 +331,7 @@ FOUND = (
     ),
     mutant(
         "found: a recovery overtakes the snapshot that is being stored",
-        "eco/core/view.py",
+        "eco/core/view/facts.py",
         "return sorted([*mine, *(name for name, report in self.reports.items() if report.saving)])",
         "return []",
         "tests/sim/test_newest_snapshots.py::test_a_recovery_awaits_the_snapshot_that_is_on_its_way",
@@ -481,7 +481,7 @@ FOUND = (
     ),
     mutant(
         "found: a dead voter stays in a group that has shrunk",
-        "eco/core/view.py",
+        "eco/core/view/members.py",
         "return whole and self.presence(voter.name) is None",
         "return False",
         f"{UNLISTED}dead_voters_are_removed_once_the_group_has_shrunk_without_them",
@@ -548,7 +548,7 @@ FOUND = (
     ),
     mutant(
         "found: a loss accepted with a snapshot allows an empty cluster",
-        "eco/core/view.py",
+        "eco/core/view/generations.py",
         "return bool(words) and not words[-1].snapshot",
         "return bool(words)",
         f"{MISTAKES}a_corrupt_snapshot_that_is_ordered_begins_no_empty_cluster",
@@ -564,7 +564,7 @@ FOUND = (
         "found: a disk of then lives as long as today's",
         tuple(
             Edit(
-                "eco/core/view.py",
+                "eco/core/view/evidence.py",
                 f"return last.medium is Medium.EPHEMERAL or {rest}",
                 f"return self.medium_of(self.o.me) is Medium.EPHEMERAL or {rest}",
             )
@@ -574,7 +574,7 @@ FOUND = (
     ),
     mutant(
         "found: a paused node's empty directory counts as wiped",
-        "eco/core/view.py",
+        "eco/core/view/evidence.py",
         "case Holding.EMPTY if report.paused:",
         "case Holding.EMPTY if False:",
         f"{MISTAKES}nobody_founds_around_paused_nodes_whose_data_is_being_moved",
@@ -752,7 +752,7 @@ FOUND = (
     ),
     mutant(
         "found: another cluster's old data is recovered from",
-        "eco/core/view.py",
+        "eco/core/view/facts.py",
         "if not self._is_another(s.registry_id))",
         "if True)",
         "tests/sim/test_another_clusters_store.py::test_what_it_has_left_on_a_newcomers_disk_is_not_recovered_from",
@@ -920,7 +920,7 @@ FOUND = (
     ),
     mutant(
         "found: data that is mounted over a running etcd passes for its",
-        "eco/core/view.py",
+        "eco/core/view/serving.py",
         'return stamp.member_id not in ("", status.member_id) or stamp.cluster_id not in ("", status.cluster_id)',
         "return False",
         "tests/sim/test_covered_members.py::test_old_data_that_is_mounted_over_a_member_does_not_pass_for_its",
@@ -934,7 +934,7 @@ FOUND = (
     ),
     mutant(
         "found: a database without stamp and log counts for nothing",
-        "eco/core/view.py",
+        "eco/core/view/facts.py",
         "disk = replace(disk, cluster_id=self._cluster_of(disk.peer_urls))",
         "pass",
         "tests/core/test_recovery_disks.py",
@@ -1179,7 +1179,7 @@ FOUND = (
     ),
     mutant(
         "found: a founder before its swap counts as frozen",
-        "eco/core/view.py",
+        "eco/core/view/evidence.py",
         " and not self.unswapped(voter)",
         "",
         "tests/sim/test_traces_of_recoveries.py::test_a_founder_that_is_stuck_in_its_swap_is_not_frozen_for_the_next_number",
@@ -1193,7 +1193,7 @@ FOUND = (
     ),
     mutant(
         "found: a copy starts beside its namesake",
-        "eco/core/view.py",
+        "eco/core/view/members.py",
         "other = self.o.namesake",
         "other = None",
         "tests/core/test_changed_addresses.py::test_data_is_not_started_while_its_member_runs_at_its_former_address",
@@ -1235,7 +1235,7 @@ FOUND = (
     ),
     mutant(
         "found: a database is lent once only",
-        "eco/core/view.py",
+        "eco/core/view/evidence.py",
         "len(self.lent) < LOANS",
         "not self.lent",
         "tests/sim/test_lent_databases.py::test_a_lent_database_that_is_lost_in_the_store_is_asked_for_again",
@@ -1319,7 +1319,7 @@ FOUND = (
     ),
     mutant(
         "found: only who has frozen is asked for a database",
-        "eco/core/view.py",
+        "eco/core/view/evidence.py",
         "fixed = self.spoiled or (",
         "fixed = (",
         "tests/sim/test_lent_databases.py::test_a_removed_member_that_has_not_frozen_yet_is_asked_for_its_database",
@@ -1340,7 +1340,7 @@ FOUND = (
     ),
     mutant(
         "found: forced data is started beside a majority that serves",
-        "eco/core/view.py",
+        "eco/core/view/evidence.py",
         "if self._would_oust:",
         "if False:",
         "tests/core/test_forced_data.py::test_it_is_never_started_beside_a_majority_that_serves",
@@ -1368,14 +1368,14 @@ FOUND = (
     ),
     mutant(
         "found: voters that were removed by hand are taken for a forcing",
-        "eco/core/view.py",
+        "eco/core/view/rosters.py",
         "if disk is None or 0 < disk.stamp.voters <= len(disk.peer_urls):",
         "if disk is None:",
         "tests/sim/test_other_times.py::test_members_that_were_removed_by_hand_while_the_store_was_away_are_not_missed",
     ),
     mutant(
         "found: a forced log is taken for more of the same history",
-        "eco/core/view.py",
+        "eco/core/view/logs.py",
         "for r in self.reports.values() if not r.forced]",
         "for r in self.reports.values()]",
         "tests/core/test_forced_data.py::test_it_starts_as_soon_as_the_forced_data_is_taken_away[wiped]",
@@ -1417,14 +1417,14 @@ FOUND = (
     ),
     mutant(
         "found: a forced copy from before all others were replaced is started",
-        "eco/core/view.py",
+        "eco/core/view/rosters.py",
         " or alone) for",
         ") for",
         "tests/core/test_forced_data.py::test_a_forced_copy_from_before_others_were_replaced_is_not_started[removed1]",
     ),
     mutant(
         "found: a member that was added to forced data is started",
-        "eco/core/view.py",
+        "eco/core/view/rosters.py",
         "elif disk.stamp.started and self.my_id",
         "elif self.my_id",
         "tests/core/test_forced_data.py::test_nor_is_a_member_that_was_added_to_forced_data",
@@ -1438,7 +1438,7 @@ FOUND = (
     ),
     mutant(
         "found: who has left another alone is taken for forced",
-        "eco/core/view.py",
+        "eco/core/view/rosters.py",
         "alone = kept == {disk.member_id}",
         "alone = len(kept) == 1",
         "tests/sim/test_removed_members.py::test_the_disk_that_has_left_one_voter_alone_keeps_no_later_voters_from_starting",
@@ -1480,7 +1480,7 @@ FOUND = (
     ),
     mutant(
         "found: a running etcd is not asked who votes",
-        "eco/core/view.py",
+        "eco/core/view/members.py",
         "if self.mine is not None and self.mine.members and not self.covered:",
         "if False:",
         "tests/core/test_long_elections.py::test_an_etcd_that_runs_is_asked_who_votes_as_its_disk_is_not_read",
@@ -1578,7 +1578,7 @@ FOUND = (
     ),
     mutant(
         "found: an earlier generation's survivor tells of no removal",
-        "eco/core/view.py",
+        "eco/core/view/rosters.py",
         "self.former_since(self.generation)",
         "self.former_since(self.newest)",
         "tests/sim/test_removed_members.py::test_it_is_not_awaited_where_a_survivor_of_the_generation_before_has_applied_its_removal",
@@ -1613,14 +1613,14 @@ FOUND = (
     ),
     mutant(
         "found: the records are believed over a member's own removal",
-        "eco/core/view.py",
+        "eco/core/view/rosters.py",
         "self.disk, self._removals)",
         "self.disk, ())",
         "tests/core/test_lagging_records.py::test_a_member_that_has_ended_as_removed_tells_so_although_its_log_never_got_the_entry",
     ),
     mutant(
         "found: a voter on no record is not awaited",
-        "eco/core/view.py",
+        "eco/core/view/rosters.py",
         "gained or ",
         "",
         "tests/core/test_lagging_records.py::test_a_learner_tells_of_its_own_promotion_by_hand",
@@ -1669,7 +1669,7 @@ FOUND = (
     ),
     mutant(
         "found: the roster of a promotion that was given up is its record",
-        "eco/core/view.py",
+        "eco/core/view/rosters.py",
         "*self.voter_sets, *(r.voters for r in self.rosters if r.confirmed))\n        return frozenset(",
         "*self.voter_sets, *(r.voters for r in self.rosters))\n        return frozenset(",
         "tests/sim/test_late_changes.py::test_a_voter_is_awaited_that_was_promoted_after_its_roster_was_superseded_and_before_the_next",
@@ -1683,7 +1683,7 @@ FOUND = (
     ),
     mutant(
         "found: a promotion by hand is forgotten with the store",
-        "eco/core/view.py",
+        "eco/core/view/rosters.py",
         " or said or bool(self.unrecorded)",
         " or said",
         "tests/sim/test_members_off_the_record.py::test_who_has_heard_of_a_promotion_by_hand_does_not_take_that_back_when_it_loses_the_store",
@@ -1711,28 +1711,28 @@ FOUND = (
     ),
     mutant(
         "found: a logged promotion is none",
-        "eco/core/view.py",
+        "eco/core/view/rosters.py",
         "*(self.disk.promoting if self.disk is not None else ())",
         "",
         "tests/sim/test_members_off_the_record.py::test_a_promotion_by_hand_is_heeded_where_the_survivor_has_logged_it_and_not_applied_it",
     ),
     mutant(
         "found: a peer's logged removal is none",
-        "eco/core/view.py",
+        "eco/core/view/rosters.py",
         "{*removed, *data.removing}",
         "{*removed}",
         "tests/core/test_lagging_records.py::test_the_records_lag_where_a_peers_data_changes_the_voters",
     ),
     mutant(
         "found: without the store nobody was removed",
-        "eco/core/view.py",
+        "eco/core/view/rosters.py",
         "if i in former or self.registry is None",
         "if i in former",
         "tests/core/test_lagging_records.py::test_without_the_store_every_removal_is_told",
     ),
     mutant(
         "found: a logged removal is none",
-        "eco/core/view.py",
+        "eco/core/view/rosters.py",
         "{*removed, *data.removing}",
         "{*removed}",
         "tests/sim/test_members_off_the_record.py::test_a_removal_by_hand_is_heeded_where_the_survivors_have_logged_it_and_not_applied_it",
@@ -1746,7 +1746,7 @@ FOUND = (
     ),
     mutant(
         "found: a mixture of two rosters is on record",
-        "eco/core/view.py",
+        "eco/core/view/rosters.py",
         "return bool(sets) and",
         "return False and",
         "tests/core/test_lagging_records.py::test_two_changes_of_which_each_has_a_roster_have_none_together",
@@ -1760,14 +1760,14 @@ FOUND = (
     ),
     mutant(
         "found: a removed voter does not heed its own list",
-        "eco/core/view.py",
+        "eco/core/view/rosters.py",
         "self.off_record or self.my_id in voting",
         "self.off_record",
         "tests/sim/test_members_off_the_record.py::test_a_voter_whose_removal_was_announced_heeds_a_promotion_by_hand_that_it_alone_has_heard_of",
     ),
     mutant(
         "found: a logged removal hides the voters before it",
-        "eco/core/view.py",
+        "eco/core/view/rosters.py",
         "for go in ((), data.removing)",
         "for go in (data.removing,)",
         "tests/core/test_lagging_records.py::test_a_removal_that_is_only_logged_does_not_hide_the_voters_before_it",
@@ -1907,7 +1907,7 @@ FOUND = (
     ),
     mutant(
         "found: a copy stands for its silent original",
-        "eco/core/view.py",
+        "eco/core/view/logs.py",
         " for r in self.kin if not self.is_copy(r)}",
         " for r in self.kin}",
         "tests/sim/test_copied_disks.py::test_an_old_copy_does_not_stand_for_its_silent_original",
@@ -1928,14 +1928,14 @@ FOUND = (
     ),
     mutant(
         "found: another cluster's log is kin",
-        "eco/core/view.py",
+        "eco/core/view/logs.py",
         ' and r.cluster_id in ("", cluster_id)',
         "",
         "tests/sim/test_another_clusters_store.py::test_its_longer_log_on_a_further_node_does_not_hold_up_a_cluster_that_was_set_back",
     ),
     mutant(
         "found: a node that runs one member is taken for another",
-        "eco/core/view.py",
+        "eco/core/view/members.py",
         " if i.name not in runs]",
         "]",
         "tests/sim/test_nameless_voters.py",
@@ -2236,7 +2236,7 @@ FOUND = (
     ),
     mutant(
         "found: data whose log was never read is of no cluster",
-        "eco/core/view.py",
+        "eco/core/view/generations.py",
         "(self.covered or unread)",
         "self.covered",
         "tests/sim/test_traces_of_recoveries.py::test_a_survivor_whose_stamp_is_deleted_under_its_first_etcd_is_gone_on_from",
@@ -2292,14 +2292,14 @@ FOUND = (
     ),
     mutant(
         "found: a charter that was read off a disk calls a change of members forced",
-        "eco/core/view.py",
+        "eco/core/view/rosters.py",
         "elif not sets or self._unseen:",
         "elif not sets:",
         "tests/core/test_shut_out.py::test_a_charter_that_was_read_off_a_disk_does_not_call_a_change_of_members_forced",
     ),
     mutant(
         "found: a peer whose stamp names no generation is passed over",
-        "eco/core/view.py",
+        "eco/core/view/facts.py",
         "return replace(report, generation=charter.number)",
         "return report",
         "tests/core/test_shut_out.py::test_a_member_that_neither_the_charter_nor_its_own_stamp_knows_of_is_awaited_without_the_store",
@@ -2334,7 +2334,7 @@ FOUND = (
     ),
     mutant(
         "found: a survivor is called by the name of who is given up",
-        "eco/core/view.py",
+        "eco/core/view/evidence.py",
         "return former_member(voter.name) if self.supplanted(voter) else voter.name",
         "return voter.name",
         "tests/core/test_shut_out.py::test_a_survivor_that_no_record_names_is_told_apart_from_the_member_that_is_awaited",
@@ -2460,7 +2460,7 @@ FOUND = (
     ),
     mutant(
         "found: copied store: the sign of life names no voters",
-        "eco/core/view.py",
+        "eco/core/view/rosters.py",
         "[*told, *mine, *beaten]",
         "[*told, *mine]",
         "tests/sim/test_copied_stores.py::test_late_volumes_are_awaited_of_voters_whose_rosters_have_not_come",
@@ -2537,14 +2537,14 @@ FOUND = (
     ),
     mutant(
         "found: copied store: a volume that only its own node misses is not awaited",
-        "eco/core/view.py",
+        "eco/core/view/facts.py",
         " and not _misses_its_volume(r)",
         "",
         "tests/sim/test_copied_stores.py::test_late_volumes_are_awaited_of_voters_that_only_their_own_store_knows",
     ),
     mutant(
         "found: an unreadable disk has told of itself",
-        "eco/core/view.py",
+        "eco/core/view/facts.py",
         " if r.incarnation and not _misses_its_volume(r)",
         "",
         "tests/sim/test_members_off_the_record.py::test_a_learner_whose_disk_cannot_be_read_is_awaited_as_a_silent_one",
@@ -2572,7 +2572,7 @@ FOUND = (
     ),
     mutant(
         "found: drill: what was only heard of counts as at hand",
-        "eco/core/view.py",
+        "eco/core/view/generations.py",
         "told += [(s.generation, s.last_index) for s in self.asides]",
         "told += [(self.newest, self.beaten(self.newest))]",
         "tests/sim/test_drills.py::test_nor_where_nothing_was_written_since_it_began",
@@ -2628,7 +2628,7 @@ FOUND = (
     ),
     mutant(
         "found: strays: a late volume is not awaited under a name on record",
-        "eco/core/view.py",
+        "eco/core/view/facts.py",
         "and not _misses_its_volume(r))",
         "and (not _misses_its_volume(r) or name in {v.name for v in self.recorded.values()}))",
         "tests/sim/test_copied_stores.py::test_so_it_is_where_the_copy_knows_their_names_from_voters_whose_volumes_are_deleted",
@@ -2719,7 +2719,7 @@ FOUND = (
     ),
     mutant(
         "found: blank: who has seen the store once may miss a volume",
-        "eco/core/view.py",
+        "eco/core/view/facts.py",
         " and not report.blank",
         "",
         "tests/sim/test_nodes_without_the_store.py::test_a_new_machine_without_the_store_holds_no_recovery_up",
@@ -2761,7 +2761,7 @@ FOUND = (
     ),
     mutant(
         "found: blank: a voter without the store is wiped by the records of others",
-        "eco/core/view.py",
+        "eco/core/view/evidence.py",
         "    match report.holding:",
         "    match Holding.EMPTY if report.blank else report.holding:",
         "tests/sim/test_nodes_without_the_store.py::test_an_old_copy_does_not_call_a_voter_wiped_whose_data_has_moved_since",
@@ -3219,7 +3219,7 @@ FOUND = (
     ),
     mutant(
         "found: a new agent goes by the address on record",
-        "eco/core/view.py",
+        "eco/core/view/members.py",
         "peer_urls.get(self.my_id, noted)",
         "peer_urls.get(self.my_id, ())",
         "tests/sim/test_traces_of_recoveries.py::test_a_move_that_is_on_no_record_is_no_reason_to_freeze_for_agents_that_begin_while_no_etcd_answers",
@@ -3296,7 +3296,7 @@ FOUND = (
     ),
     mutant(
         "found: a removed voter is awaited beside its successor",
-        "eco/core/view.py",
+        "eco/core/view/evidence.py",
         "stays and not self.replaced(voter.member_id)",
         "stays",
         "tests/sim/test_deleted_data.py::test_a_removed_voter_that_was_let_in_again_on_its_emptied_disk_is_not_awaited",
@@ -3353,7 +3353,7 @@ FOUND = (
     ),
     mutant(
         "found: the roster that removes an outgrown image starts it",
-        "eco/core/view.py",
+        "eco/core/view/evidence.py",
         "[each for each in sets if self.my_id in each] or sets",
         "sets",
         "tests/sim/test_images_of_all_ages.py"
@@ -3361,7 +3361,7 @@ FOUND = (
     ),
     mutant(
         "found: only the records tell of an only voter's image",
-        "eco/core/view.py",
+        "eco/core/view/evidence.py",
         "if older or passed else",
         "if older else",
         "tests/sim/test_images_of_all_ages.py"
@@ -3369,7 +3369,7 @@ FOUND = (
     ),
     mutant(
         "found: only a peer's log tells of an only voter's image",
-        "eco/core/view.py",
+        "eco/core/view/evidence.py",
         " or self._has_missed_a_roster(disk)",
         "",
         "tests/sim/test_images_of_all_ages.py"
@@ -3385,7 +3385,7 @@ FOUND = (
     ),
     mutant(
         "found: forced data that had lagged is an only voter's image",
-        "eco/core/view.py",
+        "eco/core/view/evidence.py",
         "not (disk.promoting or self.ousted)",
         "not disk.promoting",
         "tests/core/test_forced_data.py::test_forced_data_that_had_lagged_is_not_taken_for_an_image",

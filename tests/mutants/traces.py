@@ -9,7 +9,7 @@ from __future__ import annotations
 from tests.mutants.found import NEVER_SERVED
 from tests.mutants.mutant import Edit, Mutant, mutant
 
-VETTING, PROOF, VIEW = "eco/core/vetting.py", "eco/core/proof.py", "eco/core/view.py"
+VETTING, PROOF = "eco/core/vetting.py", "eco/core/proof.py"
 CLAIMS, RESEEDING, SURVIVORS = "eco/core/claims.py", "eco/core/reseeding.py", "eco/core/survivors.py"
 BREACHES, OUTSIDERS = "eco/core/breaches.py", "eco/core/outsiders.py"
 SEEDING, MEMBERSHIP, SITUATION = "eco/core/seeding.py", "eco/core/membership.py", "eco/core/situation.py"
@@ -37,9 +37,9 @@ TRACES = (
     Mutant(
         "1, 2: the founders are the voters for ever, whatever the rosters say",
         (
-            Edit(VIEW, "base = confirmed[-1] if confirmed else (", "base = ("),
+            Edit("eco/core/view/rosters.py", "base = confirmed[-1] if confirmed else (", "base = ("),
             Edit(
-                VIEW,
+                "eco/core/view/rosters.py",
                 "for voters in (base, *(r.voters for r in self.pending)) if voters)",
                 "for voters in (base,) if voters)",
             ),
@@ -68,7 +68,11 @@ TRACES = (
     Mutant(
         "3: whose registry it is does not matter",
         (
-            Edit(VIEW, "and self.registry.is_foreign_to(", "and False and self.registry.is_foreign_to("),
+            Edit(
+                "eco/core/view/generations.py",
+                "and self.registry.is_foreign_to(",
+                "and False and self.registry.is_foreign_to(",
+            ),
             Edit(REGISTRY, "if theirs and owner != theirs:", "if False:"),
         ),
         (f"{BIRTHS}staging_on_the_store_of_a_production_founds_nothing_trace03[staging]",),
@@ -94,11 +98,15 @@ TRACES = (
         "4: an empty directory is an empty disk, whichever volume it is on",
         (
             Edit(
-                VIEW,
+                "eco/core/view/evidence.py",
                 "return last.medium is Medium.EPHEMERAL or mine or self.deleted(last) or given_up",
                 "return True",
             ),
-            Edit(VIEW, 'return last.medium is Medium.EPHEMERAL or volume == last.volume != ""', "return True"),
+            Edit(
+                "eco/core/view/evidence.py",
+                'return last.medium is Medium.EPHEMERAL or volume == last.volume != ""',
+                "return True",
+            ),
         ),
         (f"{RECOVERIES}volumes_that_mount_late_are_no_lost_disks_trace04",),
     ),
@@ -158,7 +166,7 @@ TRACES = (
     ),
     mutant(
         "9: a pledge is a pledge, for whichever number",
-        VIEW,
+        "eco/core/view/generations.py",
         "return number != 0 and (number == self.next_number or founded)",
         "return number != 0",
         f"{RECOVERIES}a_pledge_for_a_burnt_number_does_not_count_for_the_next_trace09",
@@ -167,7 +175,7 @@ TRACES = (
         "10: a log counts as read though its node may go on writing",
         (
             Edit(
-                VIEW,
+                "eco/core/view/evidence.py",
                 "told = report is not None and self.binds(report.frozen, report.generation)",
                 "told = report is not None",
             ),
@@ -245,7 +253,7 @@ TRACES = (
     ),
     Mutant(
         "15: a cluster registers itself again in whatever empty store it sees",
-        (Edit("eco/core/view.py", "return len(seen) < majority(len(self.voters))", "return False"),),
+        (Edit("eco/core/view/members.py", "return len(seen) < majority(len(self.voters))", "return False"),),
         (
             "tests/agent/test_agent_unmounted_store.py::test_an_empty_directory_that_the_others_do_not_see_is_no_registry",
         ),
@@ -295,7 +303,7 @@ TRACES = (
     ),
     mutant(
         "20: a side directory is nothing",
-        VIEW,
+        "eco/core/view/evidence.py",
         "if report.side and report.side_incarnation == voter.incarnation:",
         "if False:",
         f"{RECOVERIES}a_generation_that_lies_beside_an_empty_disk_is_not_lost_trace20",
@@ -361,12 +369,12 @@ TRACES = (
         "23: a person's word on a name holds for ever",
         (
             Edit(
-                VIEW,
+                "eco/core/view/generations.py",
                 "tuple(order for order in self.registry.orders if order.number == self.next_number)",
                 "self.registry.orders",
             ),
             Edit(
-                VIEW,
+                "eco/core/view/evidence.py",
                 "any((voter.name, voter.incarnation) in order.lost for order in self.orders)",
                 "any(voter.name in dict(order.lost) for order in self.orders)",
             ),
@@ -454,7 +462,7 @@ TRACES = (
     ),
     Mutant(
         "set back: who was not is of the same generation",
-        (Edit(VIEW, "off = 0 < number < charter.number and", "off = False and"),),
+        (Edit("eco/core/view/generations.py", "off = 0 < number < charter.number and", "off = False and"),),
         (f"{SET_BACK}a_machine_that_was_not_set_back_brings_nothing_back",),
     ),
     Mutant(
@@ -488,14 +496,14 @@ TRACES = (
     ),
     mutant(
         "set back: a disk of before a recovery is awaited for ever",
-        VIEW,
+        "eco/core/view/evidence.py",
         "in {Evidence.UNKNOWN, Evidence.HOLDING} and self._set_back(voter, holding):",
         "in {Evidence.UNKNOWN, Evidence.HOLDING} and False:",
         f"{REVERTS}images_of_before_a_recovery_hold_nobody_up",
     ),
     mutant(
         "set back: images of a smaller cluster lead by themselves",
-        VIEW,
+        "eco/core/view/evidence.py",
         "if not (alone if len(then & now) >= needed else stuck):",
         "if True:",
         f"{TIMES}images_of_a_smaller_cluster_are_no_quorum_by_themselves",
@@ -538,7 +546,7 @@ TRACES = (
     ),
     mutant(
         "set back: an etcd that was never off does not count",
-        VIEW,
+        "eco/core/view/logs.py",
         "r.last_index if r.member_id in self.grown else r.committed",
         "r.committed",
         "tests/core/test_other_histories.py"
@@ -546,7 +554,7 @@ TRACES = (
     ),
     mutant(
         "set back: an image of an earlier generation waits for who has left since",
-        VIEW,
+        "eco/core/view/evidence.py",
         "if older or passed else",
         "if passed else",
         f"{DRAWN}the_only_member_goes_on_from_an_image_of_an_earlier_generation_that_had_two",
@@ -560,7 +568,7 @@ TRACES = (
     ),
     mutant(
         "set back: members that were replaced elect each other",
-        VIEW,
+        "eco/core/view/rosters.py",
         "return member in self.recorded and not any(",
         "return False and not any(",
         f"{REACHED}images_of_before_they_were_replaced_do_not_elect_each_other",
@@ -588,7 +596,7 @@ TRACES = (
     ),
     mutant(
         "a generation that a restored store has forgotten starts beside who serves",
-        VIEW,
+        "eco/core/view/generations.py",
         "if disk.stamp.generation <= self.charter.number:",
         "if True:",
         f"{TIMES}nobody_starts_a_second_cluster_beside_one_that_has_never_heard_of_it",

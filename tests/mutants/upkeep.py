@@ -17,7 +17,7 @@ UPKEEP = (
     ),
     mutant(
         "an etcd that skips a minor version is started after a crash",
-        "eco/core/view.py",
+        "eco/core/view/serving.py",
         "return leap(self.disk.stamp.etcd, self.o.setup.value.etcd)",
         'return ""',
         "tests/sim/test_upkeep_on_stage.py::test_an_etcd_that_skips_a_minor_version_is_not_started_after_a_crash_either",

@@ -1,0 +1,64 @@
+"""How far the logs of my generation reach, and how far they should: what is known to have been committed."""
+
+from __future__ import annotations
+
+from functools import cached_property
+
+from eco.core.model import Holding, Id, Report
+from eco.core.view.rosters import Rosters
+
+
+class Logs(Rosters):
+    """Those, and where the logs end."""
+
+    @cached_property
+    def reverted(self) -> frozenset[Id]:
+        """The members of my generation whose disks were set back, as far as they tell."""
+        short = {member for member, index in self.logs.items() if index < self.reached(member, self.generation)}
+        return frozenset(short - self.grown)
+
+    @cached_property
+    def grown(self) -> frozenset[Id]:
+        """The peers whose etcd has had a leader since it was started: their logs may go further than they tell."""
+        running = (r for r in self.reports.values() if r.holding is Holding.RUNNING)
+        return frozenset(r.member_id for r in running if not r.committed)
+
+    @property
+    def kin(self) -> list[Report]:
+        """The peers whose logs compare with mine: those of my cluster and generation, as other clusters have the same
+        numbers. One that was forced has gone its own way."""
+        cluster_id = (self.disk.cluster_id or self.disk.stamp.cluster_id) if self.disk is not None else ""
+        unforced = [r for r in self.reports.values() if not r.forced]
+        return [r for r in unforced if r.generation == self.generation and r.cluster_id in ("", cluster_id)]
+
+    def is_copy(self, report: Report) -> bool:
+        """Whether a peer tells of another node's log: by its own word, as the records may be away. That says nothing
+        of the log with which that member would vote."""
+        return report.guest and report.holding is not Holding.RUNNING
+
+    @cached_property
+    def logs(self) -> dict[Id, int]:
+        """How far the logs of my generation reach at least, learners' and damaged ones, too: the last raft index by
+        member. Nothing is known of an etcd that was running when its agent began, and has had no leader since."""
+        told = {r.member_id: r.last_index for r in self.kin if not self.is_copy(r)}
+        mine = {self.my_id: self.disk.last_index} if self.disk is not None else {}
+        return {member: index for member, index in (told | mine).items() if index}
+
+    def short_of(self, index: int) -> set[Id]:
+        """The members whose logs are known to end before this raft index."""
+        return {member for member, last in self.logs.items() if last < index} - self.grown
+
+    @cached_property
+    def committed(self) -> int:
+        """The highest raft index of my generation that anything calls committed, copies too."""
+        logs = (each.committed for each in (self.disk, *self.kin) if each is not None)
+        return max([self.surely_committed, *logs])
+
+    @cached_property
+    def surely_committed(self) -> int:
+        """That by the last sign of life, the members' own logs, and every etcd that was never off. A copy may have gone
+        its own way, in a drill."""
+        own = (r for r in self.kin if not self.is_copy(r))
+        told = [r.last_index if r.member_id in self.grown else r.committed for r in own]
+        mine = self.disk.committed if self.disk is not None and not self.guest else 0
+        return max([self.beaten(self.generation), mine, *told])
