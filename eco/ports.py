@@ -194,6 +194,9 @@ class Registry(Protocol):
     async def greet(self, incarnation: str, nonce: str, *, authority: int = 0) -> None:
         """Write my nonce, for the others to read back; idempotent."""
 
+    async def admit(self, generation: int, learner: Voter) -> None:
+        """Write down that etcd has let this learner in; idempotent."""
+
     async def sight(self, cluster_id: Id) -> None:
         """Write down that there was data which no charter names; idempotent."""
 

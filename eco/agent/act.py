@@ -16,7 +16,7 @@ from msgspec.structs import replace
 
 from eco.agent import seen
 from eco.agent.claiming import GRACE, Claiming, numbered
-from eco.core.model import Data, Id, Instance, Join, Origin, Roster, Running, Stamp
+from eco.core.model import Data, Id, Instance, Join, Member, Origin, Roster, Running, Stamp
 from eco.core.setups import minor
 from eco.core.sight import Known
 from eco.core.steps import (
@@ -56,7 +56,7 @@ if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Sequence
 
     from eco.agent.world import World
-    from eco.core.model import Charter, Disk, Member, Observation, Voter
+    from eco.core.model import Charter, Disk, Observation, Voter
 
 T = TypeVar("T")
 
@@ -315,6 +315,10 @@ class Actor(Struct, frozen=True):
             member, members = await _by_any(self.world.api.add_learner, urls, step.peer_url)
         if member not in {m.id for m in members}:
             raise Refused(f"etcd's answer does not list {member}, the member it added")
+        view = view_of(o)
+        me = view.record_of(Member(member, o.me, (step.peer_url,), is_learner=True))
+        with suppress(Refused):  # a node that may only read the store is a member all the same
+            await self.world.registry.admit(step.generation, replace(me, volume=view.my_volume))
         theirs = seen.known(o.theirs, "serving cluster")
         join = Join(step.generation, step.token, theirs.mine.cluster_id, member, _pairs(members, member, o.me), o.me)
         self.world.data.stamp("join.stamp", replace(numbered(o), join=join))

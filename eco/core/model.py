@@ -269,6 +269,8 @@ class RegistryView(Struct, frozen=True):
     """The newest generation that a roster is filed under, whether its charter is there or not."""
     owners: tuple[str, ...] = ()
     """The groups that it has belonged to, in their order, as far as their deeds can be read."""
+    learners: tuple[Voter, ...] = ()
+    """Who was let into the newest generation, and is in none of its rosters: a learner still, or removed as one."""
 
     @property
     def has_served(self) -> bool:

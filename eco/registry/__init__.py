@@ -42,6 +42,7 @@ from eco.core.model import SIGHTING, SKIPPED, Beat, Charter, Order, Origin, Regi
 from eco.errors import Bug, ConfigError, Corrupt, Problem, Refused, Unavailable
 from eco.formats import dump, parse
 from eco.registry.records import (
+    Admission,
     Confirmation,
     Deed,
     Greeting,
@@ -95,6 +96,7 @@ _CONFIRMED = ".confirmed.json"
 _TOPMOST = "|".join(map(re.escape, (_OWNER, _BEAT, TRIED, SIGHTING)))
 """In one of our folders these are of a cluster that is called like it, and whose store is our folder."""
 _GREETING = re.compile(rf"greetings/(?!{_TOPMOST})([^/]+)\.json")
+_ADMISSION = re.compile(r"learners/([0-9]{8})/([^/]+)\.json")
 _ORDER = re.compile(r"orders/([0-9]{8})/([0-9]{4})\.json")
 _AUTHORITY = re.compile(r"tls/([0-9]{8})\.json")
 _SECRET = re.compile(rf"secrets/(?!{_TOPMOST})[^/]+\.json")
@@ -194,13 +196,15 @@ class Registry:
         decided, past = max((charter.number for charter in charters), default=0), await self._past(keys, charters)
         former, illegible = await self._former(keys, charters, past)
         deeds = await self._passable(Deed, filter(_DEED.fullmatch, keys))
+        rosters = await self._rosters(keys, _founded(charters))
         return RegistryView(
             registry_id=owner.registry_id if owner else "",
             cluster=owner.cluster if owner else "",
             owner=(await self._deed(owner, keys)).owner if owner else "",
             owners=tuple(filter(None, (owner.owner, *(deed.owner for deed in deeds)))) if owner else (),
             charters=charters,
-            rosters=await self._rosters(keys, _founded(charters)),
+            rosters=rosters,
+            learners=await self._learners(keys, _founded(charters), rosters),
             greetings={greeting.incarnation: greeting.nonce for greeting in greetings},
             snapshots=any(map((_MANIFEST if charters else BACKUP).fullmatch, keys))
             or await self._has_foreign(charters),
@@ -296,6 +300,13 @@ class Registry:
                 raise Corrupt(f"roster {seq} of generation {generation} is not the one that was confirmed")
         return tuple(replace(roster, confirmed=roster.seq in confirmed) for roster in rosters)
 
+    async def _learners(self, keys: frozenset[str], generation: int, rosters: tuple[Roster, ...]) -> tuple[Voter, ...]:
+        """Who was let into the generation, and is in none of its rosters."""
+        rostered = {voter.member_id for roster in rosters for voter in roster.voters}
+        admitted = filter(None, map(_ADMISSION.fullmatch, keys))
+        unnamed = (named[0] for named in admitted if int(named[1]) == generation and named[2] not in rostered)
+        return tuple(admission.learner for admission in await self._passable(Admission, unnamed))
+
     async def _past(self, keys: frozenset[str], charters: tuple[Charter, ...]) -> dict[int, tuple[Voter, ...]]:
         """Every voter that the generations before the newest may have had at their ends, the newest record of each."""
         newest, logs = _founded(charters), _logs(keys)
@@ -370,6 +381,11 @@ class Registry:
         held = await self._settle(Greeting(incarnation, nonce, self._name, self._wall(), authority))
         if held.nonce != nonce:
             raise Refused(f"the incarnation {incarnation} was used by {held.by} before: is the disk a copy of another?")
+
+    async def admit(self, generation: int, learner: Voter) -> None:
+        """Write down that etcd has let this learner in; idempotent. Raises `Unavailable`, `Refused`."""
+        admission = Admission(generation, learner, self._wall())
+        await self._ask(self._store.create(self._at(key(admission)), dump(admission)))
 
     async def sight(self, cluster_id: Id) -> None:
         """Write down that there was data which no charter names; idempotent. Raises `Unavailable`, `Refused`."""

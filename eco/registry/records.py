@@ -5,6 +5,7 @@
     charters/<number:08>.json                 eco.core.model.Charter
     rosters/<generation:08>/<seq:08>.json     eco.core.model.Roster
     rosters/<generation:08>/<seq:08>.confirmed.json   Confirmation
+    learners/<generation:08>/<member id>.json Admission
     orders/<number:08>/<seq:04>.json          eco.core.model.Order
     greetings/<incarnation>.json              Greeting
     sighting.json                             Sighting
@@ -25,7 +26,7 @@ from typing import TypeAlias, assert_never
 
 from msgspec import Struct
 
-from eco.core.model import SIGHTING, Beat, Charter, Order, Roster, Verdict
+from eco.core.model import SIGHTING, Beat, Charter, Order, Roster, Verdict, Voter
 from eco.tls.authority import Authority
 from eco.tls.locking import is_locked
 
@@ -58,6 +59,14 @@ class Confirmation(Struct, frozen=True):
     seq: int
     nonce: str
     by: str
+    at: str
+
+
+class Admission(Struct, frozen=True):
+    """etcd has let this learner in; written by its own agent, before it can be sent anything."""
+
+    generation: int
+    learner: Voter
     at: str
 
 
@@ -102,11 +111,11 @@ class Secret(Struct, frozen=True):
 
 
 Record: TypeAlias = (
-    Owner | Deed | Charter | Roster | Confirmation | Greeting | Sighting | Order | Authority | Secret | Beat
+    Owner | Deed | Charter | Roster | Confirmation | Admission | Greeting | Sighting | Order | Authority | Secret | Beat
 )
 
 
-def key(record: Record) -> str:  # noqa: C901 - one case a record
+def key(record: Record) -> str:  # noqa: C901, PLR0912 - one case a record
     """Where the record lies, below the cluster's prefix."""
     match record:
         case Owner():
@@ -119,6 +128,8 @@ def key(record: Record) -> str:  # noqa: C901 - one case a record
             return f"rosters/{generation:08}/{seq:08}.json"
         case Confirmation(generation=generation, seq=seq):
             return f"rosters/{generation:08}/{seq:08}.confirmed.json"
+        case Admission(generation=generation, learner=learner):
+            return f"learners/{generation:08}/{learner.member_id}.json"
         case Greeting(incarnation=incarnation):
             return f"greetings/{incarnation}.json"
         case Sighting():

@@ -11,6 +11,7 @@ from eco.agent.act import Actor, urls_of_voters
 from eco.core import steps as s
 from eco.core.model import Data, Exit, Origin, Roster, Voter
 from eco.core.sight import Known
+from eco.core.view import view_of
 from eco.errors import Bug, Corrupt, Refused, Unavailable
 from eco.etcd import wal
 from tests.agent.log import write_log
@@ -269,6 +270,15 @@ async def test_a_join_records_exactly_the_list_that_memberadd_returned(site: Sit
     assert tuple(sorted(join.initial_cluster)) == pairs
     assert (join.generation, join.token, join.cluster_id, join.member_id) == (1, "token", etcd.id, "e1")
     assert not stamp(c).started
+
+
+async def test_a_learner_is_on_record_with_its_volume_before_it_may_start(site: Site) -> None:
+    _, c, step, o = await joining(site)
+
+    await Actor(c.world).act(step, o)
+
+    (learner,) = (await c.world.registry.look()).learners
+    assert (learner.name, learner.member_id, learner.volume) == ("c", "e1", view_of(o).my_volume)
 
 
 async def test_a_member_without_a_name_is_recorded_under_its_id(site: Site) -> None:

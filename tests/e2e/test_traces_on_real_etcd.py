@@ -85,6 +85,39 @@ def test_the_log_of_a_learner_counts_trace05(new_fleet: Callable[..., Fleet]) ->
     assert fleet.judge() == ()
 
 
+def test_a_learner_whose_volume_is_late_is_awaited_although_nobody_remembers_it(
+    new_fleet: Callable[..., Fleet],
+) -> None:
+    fleet = new_fleet("a", extra=QUICK).born()
+    voter = fleet["a"]
+    voter.ask("snapshot")
+    voter.ask("pause")  # nobody is promoted
+    learner = fleet.add("b")
+    fleet.group.desired = 2
+    fleet.group.publish()
+    learner.revive()
+    learner.shows("CATCHING_UP", WAITS)
+    fleet.ledger.flowing()
+    last = last_write(fleet)
+    eventually(lambda: holds(learner, last), WAITS, "b holds the last write", explain=fleet.picture)
+
+    power_off([learner])
+    destroy([voter])
+    fleet.group.volumes["b"] = "another"
+    fleet.group.publish()
+    mislay([learner])
+    voter.revive()
+    voter.explains("awaiting b, .* on a volume that is not mounted", WAITS)
+    power_off([learner])
+    del fleet.group.volumes["b"]
+    fleet.group.publish()
+    find([learner])
+
+    fleet.healthy(SERVICE + STRENGTH)
+    assert [charter["by"] for charter in fleet.founded()[1:]] == ["b"]
+    assert fleet.judge() == ()
+
+
 def test_data_that_was_set_aside_counts_trace05(new_fleet: Callable[..., Fleet]) -> None:
     """A node's data does not start, and was set aside for a new beginning as a learner; then the others are lost."""
     fleet = new_fleet(extra=QUICK)

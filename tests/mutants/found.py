@@ -3085,6 +3085,21 @@ FOUND = (
         "tests/sim/test_members_off_the_record.py::test_a_learner_whose_volume_is_late_is_awaited_until_given_up",
     ),
     mutant(
+        "found: the record of a learner is not heeded",
+        "eco/core/outsiders.py",
+        "told += view.registry.learners if",
+        "told += () if",
+        f"{UNRECORDED}a_learner_that_no_survivor_has_seen_is_awaited_while_its_volume_is_late",
+        f"{UNRECORDED}a_learner_that_came_as_the_survivor_was_cut_off_is_awaited",
+    ),
+    mutant(
+        "found: no log tells of the removal of a learner on record",
+        "eco/core/view/rosters.py",
+        "(self.registry.learners if self.registry else ())",
+        "()",
+        f"{UNRECORDED}a_learner_whose_removal_the_survivor_holds_is_not_awaited_for_its_record",
+    ),
+    mutant(
         "found: a learner without its volume does not hear of it from peers",
         "eco/core/outsiders.py",
         "if not view.is_alien(r) for v in r.last_learners",

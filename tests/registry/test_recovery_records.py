@@ -54,6 +54,18 @@ async def found(mine: Registry, number: int, nonce: str, **other: object) -> Cha
     return await mine.found(number, nonce=nonce, **(parts | other))  # type: ignore[arg-type]
 
 
+# ---------------------------------------------------------------- learners
+
+
+async def test_learners_are_those_of_the_newest_generation_that_no_roster_names() -> None:
+    mine = registry(holding(OWNER, FIRST, SECOND, roster(2, 1, D, A)))
+
+    for generation, learner in ((1, C), (2, A), (2, B), (2, B)):
+        await mine.admit(generation, learner)
+
+    assert (await mine.look()).learners == (B,)
+
+
 # ---------------------------------------------------------------- numbers
 
 

@@ -162,7 +162,9 @@ def test_a_learner_is_awaited_that_came_after_the_survivors_last_look_at_a_quoru
         behind = followers(stage)[0]
         assert behind.agent is not None
         behind.agent.life.pause()
+        stage.store.readers.add("d")  # no record tells of it
         learner = await lasting_learner(stage)
+        stage.store.readers.clear()
         await stage.for_seconds(5)
         await left_with(stage, behind, learner)
         await stage.for_seconds(10)
@@ -207,7 +209,9 @@ def test_a_learner_whose_volume_is_late_hears_that_from_a_peer_and_restores_no_s
     """It is the first by name, and all that it knew lies on that volume."""
 
     async def story(stage: Stage) -> None:
+        stage.store.readers.add("a")  # no record tells of it
         late = await ahead_as_a_learner(stage, "a")
+        stage.store.readers.clear()
         (voter,) = (machine for machine in stage.machines.values() if machine.process is not None)
         right = mount_late(late)
         voter.lose_power()
@@ -222,6 +226,70 @@ def test_a_learner_whose_volume_is_late_hears_that_from_a_peer_and_restores_no_s
         await stage.until(founded(2), WELL, "recovered")
 
     told("bcd", story)
+
+
+@pytest.mark.parametrize("returns", [True, False])
+def test_a_learner_that_no_survivor_has_seen_is_awaited_while_its_volume_is_late(*, returns: bool) -> None:
+    async def story(stage: Stage) -> None:
+        await stage.for_seconds(20)
+        late = await lasting_learner(stage)
+        await stage.for_seconds(20)
+        await leave_only(stage, late.name)
+        right = mount_late(late)
+        stage.store.recover()
+        await stage.for_seconds(LONG)
+        assert generations(stage) == [1]
+        assert "eco recover --lost d" in stage.scene()
+
+        if returns:
+            late.remount(right)
+        else:
+            await recover(stage, "d", "d")
+
+        await stage.until(founded(2), WELL, "recovered")
+
+    told("abc", story, loses=not returns)
+
+
+def test_a_learner_that_came_as_the_survivor_was_cut_off_is_awaited() -> None:
+    """The survivor has seen the last quorum serve, and nothing of the learner."""
+
+    async def story(stage: Stage) -> None:
+        await stage.for_seconds(20)
+        cluster, behind = serving(stage), followers(stage)[0]
+        stage.store.cut.add(leader(stage).name)  # so it stays a learner
+        stage.provider.desired, learner = 4, stage.add("d")
+        learner.start_agent()
+        await stage.until(lambda _: len(cluster.members) == 4, WELL, "let in", every=INSTANT)
+        behind.kill_etcd()  # the next one tells nothing without a quorum
+        await left_with(stage, behind, learner)
+        await stage.for_seconds(LONG)
+        assert generations(stage) == [1]
+
+        learner.power_on()
+
+        await stage.until(founded(2), WELL, "recovered")
+
+    told("abc", story)
+
+
+def test_a_learner_whose_removal_the_survivor_holds_is_not_awaited_for_its_record() -> None:
+    async def story(stage: Stage) -> None:
+        await stage.for_seconds(20)
+        cluster, survivor = serving(stage), followers(stage)[0]
+        learner = await lasting_learner(stage)
+        learner.lose_power()
+        await stage.until(lambda _: len(cluster.members) == 3, WELL, "removed")
+        await stage.for_seconds(40)
+
+        await leave_only(stage, survivor.name, but=learner.name)
+        learner.power_on()
+        mount_late(learner)
+        stage.store.recover()
+
+        await stage.until(founded(2), LONG, "recovered")
+
+    told("abc", story)
 
 
 def test_a_learner_that_was_wiped_is_not_awaited() -> None:

@@ -155,7 +155,9 @@ def test_images_await_a_learner_that_has_told_of_more_and_falls_silent(*, return
     async def story(stage: Stage) -> None:
         before = await power_cycled(stage)
         await stage.for_seconds(2 * OFTEN)
+        stage.store.readers.add("d")  # no record tells of it
         await lasting_learner(stage)
+        stage.store.readers.clear()
         await stage.for_seconds(20)
         await stage.until(in_step("d"), WELL, "in step", every=INSTANT)
         off(stage)

@@ -68,6 +68,7 @@ class Rosters(Members):
         were sent. Without the store it is all that were removed: who has the records holds them against those."""
         former = {voter.member_id for _, voter in self.former_since(self.generation)} | self.unrecorded
         former |= {learner.member_id for report in self.reports.values() for learner in report.last_learners}
+        former |= {learner.member_id for learner in (self.registry.learners if self.registry else ())}
         return tuple(i for i in sorted(self._removals) if i in former or self.registry is None)
 
     @property
