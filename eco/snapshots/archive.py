@@ -101,7 +101,7 @@ class Archive:
         self._condemned: dict[Snapshot, str] = {}
         """Those that were fetched and found corrupt, as they were listed then, with the reason."""
         self._halves: set[Snapshot] = set()
-        """Those of them that were not whole then."""
+        """Those of them that were not known to be whole then."""
         self._opened = ""
         self._bare: dict[str, datetime] = {}
         """Since when data has been seen without its manifest."""
@@ -120,11 +120,9 @@ class Archive:
         await self._learn(keys)
         there = keys | {name for name, _ in originals}
         snapshots = [*self._known.values(), *(naming.original(name, size) for name, size in originals)]
-        whole = {half for half in tuple(self._halves) if not await self._unfinished(half)}
-        still = {s for s in self._condemned.keys() - whole if s.key in there and not s.grew(snapshots)}
-        self._condemned = {s: why for s, why in self._condemned.items() if s in still}
-        self._halves &= still
+        self._condemned = {s: why for s, why in self._condemned.items() if s.key in there and not s.grew(snapshots)}
         corrupt = {snapshot.key: why for snapshot, why in self._condemned.items()}
+        await self._pardon()  # for the next look: who has given up on one has to see it go, and come
         good = naming.ranked([each for each in snapshots if each.key not in corrupt])
         lived = max(map(naming.generation, self._known.keys() | self._broken.keys()), default=0)
         unread |= {key: str(fault) for key, fault in self._broken.items() if isinstance(fault, Refused | Newer)}
@@ -139,14 +137,28 @@ class Archive:
             return replace(view, stray=self._stray(keys))
         return replace(view, condemned=view.above(_hollow(keys) | _shut(keys)) | condemned)
 
+    async def _pardon(self) -> None:
+        """Let those count again that were fetched half, and are whole."""
+        self._halves &= self._condemned.keys()
+        for half in tuple(self._halves):
+            if await self._size(half) == half.stored_size:
+                self._halves.discard(half)
+                self._condemned.pop(half, None)
+
     async def _unfinished(self, snapshot: Snapshot) -> str:
         """The sentence that says that its data is shorter than it was written, as while a person copies it; "" where
         that is not known. It is asked at every look, so that the snapshot counts as soon as it is whole."""
+        size = await self._size(snapshot)
+        if size is None or size >= snapshot.stored_size:
+            return ""
+        return f"{snapshot.key} has {size:,} of its {snapshot.stored_size:,} bytes"
+
+    async def _size(self, snapshot: Snapshot) -> int | None:
+        """Bytes that the store has of one of ours; None where it does not tell."""
         if not snapshot.original and isinstance(self._store, Measured):
             with suppress(Unavailable, Refused):  # who fetches it is told
-                if (size := await self._store.size(self._at(snapshot.key))) < snapshot.stored_size:
-                    return f"{snapshot.key} has {size:,} of its {snapshot.stored_size:,} bytes"
-        return ""
+                return await self._store.size(self._at(snapshot.key))
+        return None
 
     def _stray(self, keys: frozenset[str]) -> str:
         """The last object that may be part of a snapshot, and belongs to no manifest that was read."""
@@ -338,11 +350,11 @@ class Archive:
             log.warning("The snapshot %s is fetched again: %s", snapshot.key, fault, extra={"event": "snapshot.again"})
         else:
             return
-        is_half = await self._unfinished(snapshot) != ""  # asked before: the copy may end while it is read
+        size = await self._size(snapshot)  # asked before: a copy may end while it is read
         try:
             await self._fetch(snapshot, into, progress)
         except Corrupt as fault:
-            if is_half:
+            if size != snapshot.stored_size:
                 self._halves.add(snapshot)
             self._condemned[snapshot] = str(fault)
             log.warning("The snapshot %s is corrupt: %s", snapshot.key, fault, extra={"event": "snapshot.corrupt"})

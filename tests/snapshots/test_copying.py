@@ -49,13 +49,28 @@ async def test_an_older_one_that_was_fetched_half_counts_again_once_it_is_whole(
         file.write_bytes(copied[:99])
         with pytest.raises(Corrupt):
             await archive.verify(older, lambda _: None)
-        assert list((await archive.look()).condemned) == [older.key]
-
         file.write_bytes(copied)
+
+        assert list((await archive.look()).condemned) == [older.key], "who has given up on it sees it go, and come"
         assert (await archive.look()).snapshots == (older, newer)
         with nullcontext() if counts else pytest.raises(Corrupt):
             await archive.verify(older, lambda _: None)
         assert (older in (await archive.look()).snapshots) == counts
+
+
+async def test_nor_is_it_whole_because_the_store_does_not_tell_its_size(tmp_path: Path, taken: Taken) -> None:
+    archive = Archive(FileStore(tmp_path), "prod")
+    older, _ = await save(archive, pieces(taken.raw)), await save(archive, pieces(taken.raw))
+    file = tmp_path / "prod" / older.key
+    os.truncate(file, 99)
+    with pytest.raises(Corrupt):
+        await archive.verify(older, lambda _: None)
+
+    file.unlink()
+    file.symlink_to(tmp_path / "unmounted")
+
+    for _ in range(2):
+        assert older.key in (await archive.look()).condemned
 
 
 async def test_one_whose_manifest_comes_first_does_not_pass_for_tried(tmp_path: Path, taken: Taken) -> None:
