@@ -277,7 +277,7 @@ eco:
 
     # The time between two snapshots, at most: what the loss of every disk may cost. One node takes
     # them for all, a follower where there is one, the first right after a birth, an adoption or a
-    # recovery, and one after the voters have changed. When nothing has changed since the last, none is
+    # recovery, and one after the members have changed. When nothing has changed since the last, none is
     # taken, and the status page says so.
     # 0: none are taken but those you ask for with `eco snapshot save`, not even the final one when
     # all nodes stop. At least 1s.

@@ -321,9 +321,9 @@ class Backups:
             return Take("the members' data differed after the newest was taken")
         if newest is not None and self._newly_guarded and not newest.authentication:
             return Take("authentication was turned on after the newest")
-        former = {voter.member_id for voter in view.former} - self._outlived
+        former = _former(view) - self._outlived
         if newest is not None and is_outgrown(newest, status, _voters(view), self._now(), former):
-            return Take("the voters have changed since the newest")
+            return Take("the members have changed since the newest")
         checked = self._checked_at(newest)
         return choose(newest, status, checked=checked, now=self._now(), after=self._after)
 
@@ -392,7 +392,7 @@ class Backups:
         said = _told(snapshot, seconds())
         log.info("A snapshot is taken: %s.", said, extra={"event": "snapshot.done", "key": snapshot.key})
         self._taken, self._duration, self._doubted_at = self._taken + 1, seconds(), None
-        self._outlived = {voter.member_id for voter in view.former} - {member.id for member in view.learners}
+        self._outlived = _former(view) - {member.id for member in view.learners}
         self._recovered()
         await self._tidy(snapshot)
         return SnapshotOutcome(said, snapshot=snapshot, seconds=round(seconds(), 3))
@@ -781,6 +781,13 @@ def _cluster_id(view: View) -> Id:
 
 def _voters(view: View) -> tuple[Id, ...]:
     return tuple(sorted(member.id for member in view.voters))
+
+
+def _former(view: View) -> set[Id]:
+    """Whom a recovery awaits until a snapshot holds their removal. Not a learner whose node is a member again: one that
+    never catches up would have a snapshot taken at each try."""
+    names = {view.name_of(member) for member in (*view.voters, *view.learners)}
+    return {each.member_id for each in (*view.former, *(v for v in view.admitted if v.name not in names))}
 
 
 def has_passed(snapshot: Snapshot, status: MemberStatus) -> bool:

@@ -351,7 +351,9 @@ def _ask_to_join(view: View, me: Instance) -> Step:
     if view.foreign:
         return Hold("the registry belongs to another owner")
     url = view.o.peer_url
-    ghosts = [m for m in mine if not m.name and url in m.peer_urls]
+    # A recovery awaits a learner on the volume that its record names, and a record is written once.
+    elsewhere = {learner.member_id for learner in view.admitted if learner.volume != view.my_volume}
+    ghosts = [m for m in mine if not m.name and url in m.peer_urls and m.id not in elsewhere]
     ghost = ghosts[0].id if ghosts else ""
     stale = tuple(m.id for m in mine if m.id != ghost)
     because = "adopt my unstarted learner entry" if ghost else "join the cluster as a learner"

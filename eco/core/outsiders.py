@@ -42,7 +42,7 @@ def last_learners(view: View, remembered: Collection[Voter] = ()) -> tuple[Voter
     """Who was a learner: by the records, or as I or a peer remember, as a store may have refused one, or lost it. Not
     one whose removal is in what is left, which has all that it was sent."""
     told = (*remembered, *(v for r in view.reports.values() if not view.is_alien(r) for v in r.last_learners))
-    told += view.registry.learners if view.registry is not None else ()
+    told += view.admitted
     removed = removals(view, view.newest) if told else set()
     return tuple(v for v in told if v.member_id not in removed)
 

@@ -147,7 +147,7 @@ def choose(
 def is_outgrown(
     newest: Snapshot, status: MemberStatus, voters: Collection[Id], now: float, former: Collection[Id] = ()
 ) -> bool:
-    """Whether one is due at `now` as the voters have changed since; `former` ones tell of who has come and gone."""
+    """Whether one is due at `now` as the members have changed since; `former` ones tell of who has come and gone."""
     taken = instant(newest.taken_at) or 0.0
     changed = set(voters) != set(newest.voters) or not set(former) <= set(newest.removed)
     return is_behind(newest, status) and changed and abs(now - taken) >= SPACING

@@ -31,7 +31,7 @@ CHARTERLESS = "a cluster has lived under this registry, which has lost its chart
 OWNERLESS = (
     "the store has lost cluster.json, and no snapshot of a generation on record tells what it said: bring it back, or "
     "mount a disk of the cluster; or, if every disk is lost for good and no etcd of it runs anywhere, move charters/, "
-    "rosters/, orders/ and alive.json out of the store"
+    "rosters/, learners/, orders/ and alive.json out of the store"
 )
 
 

@@ -3087,16 +3087,23 @@ FOUND = (
     mutant(
         "found: the record of a learner is not heeded",
         "eco/core/outsiders.py",
-        "told += view.registry.learners if",
-        "told += () if",
+        "told += view.admitted",
+        "told += ()",
         f"{UNRECORDED}a_learner_that_no_survivor_has_seen_is_awaited_while_its_volume_is_late",
         f"{UNRECORDED}a_learner_that_came_as_the_survivor_was_cut_off_is_awaited",
     ),
     mutant(
+        "found: a learner's entry is adopted on another volume than its record names",
+        "eco/core/membership.py",
+        " and m.id not in elsewhere]",
+        "]",
+        f"{UNRECORDED}a_learners_entry_that_is_on_record_with_another_volume_is_not_adopted",
+    ),
+    mutant(
         "found: no log tells of the removal of a learner on record",
         "eco/core/view/rosters.py",
-        "(self.registry.learners if self.registry else ())",
-        "()",
+        "for learner in self.admitted}",
+        "for learner in ()}",
         f"{UNRECORDED}a_learner_whose_removal_the_survivor_holds_is_not_awaited_for_its_record",
     ),
     mutant(

@@ -9,6 +9,7 @@ import pytest
 from eco.core.model import Presence, Roster
 from eco.core.policy import Policy
 from eco.orders.prospect import prospect
+from eco.sim.disk import Volume
 from eco.sim.stage import healthy
 from tests.sim.stories import (
     AVAILABLE,
@@ -894,3 +895,51 @@ def test_a_learner_is_not_given_up_while_its_etcd_answers() -> None:
         await stage.until(healthy(sorted((behind.name, learner.name))), WELL, "well, with all that it held")
 
     told("abc", story)
+
+
+def test_a_learners_entry_that_is_on_record_with_another_volume_is_not_adopted() -> None:
+    """It was let in on the bare directory, and its volume came with a reboot."""
+
+    async def story(stage: Stage) -> None:
+        await stage.for_seconds(20)
+        stage.provider.desired, learner = 4, stage.add("d")
+        right, learner.volume = learner.volume, Volume("root-d")
+        learner.start_agent()
+        await stage.until(lambda _: any("learners/" in key for key in stage.store.objects), WELL, "let in", every=0.001)
+        assert learner.process is None
+        learner.lose_power()
+        await stage.for_seconds(5)
+        learner.mount(right)
+        await stage.until(lambda _: learner.process is not None, WELL, "joined", every=INSTANT)
+        stage.store.down = "503"  # so it stays a learner
+        await stage.for_seconds(20)
+
+        await leave_only(stage, "d")
+        mount_late(learner)
+        stage.store.recover()
+        await stage.for_seconds(LONG)
+        assert generations(stage) == [1]
+        learner.remount(right)
+
+        await stage.until(founded(2), WELL, "recovered")
+
+    told("abc", story)
+
+
+def test_a_snapshot_follows_the_removal_of_a_learner_so_that_it_is_not_awaited() -> None:
+    async def story(stage: Stage) -> None:
+        await stage.for_seconds(60)
+        cluster, learner = serving(stage), await lasting_learner(stage)
+        learner.lose_power()
+        stage.provider.desired = 3
+        stage.store.recover()
+        await stage.until(lambda _: len(cluster.members) == 3, WELL, "removed")
+        learner.mount(Volume("new-d"))
+        await stage.for_seconds(120)
+
+        for name in "abc":
+            wipe(stage.machines[name])
+
+        await stage.until(founded(2), LONG, "recovered")
+
+    told("abc", story, loses=True)

@@ -57,6 +57,11 @@ class Rosters(Members):
         """Those who were voters of the newest generation, and are in no voter set that may be in force."""
         return tuple(voter for member, voter in self.recorded.items() if self.replaced(member))
 
+    @property
+    def admitted(self) -> tuple[Voter, ...]:
+        """The learners on record (decision 61), removed ones too; none without the registry."""
+        return self.registry.learners if self.registry is not None else ()
+
     def former_since(self, generation: int) -> list[tuple[int, Voter]]:
         """Those, and the former voters of earlier generations from this one on, each behind its generation."""
         former = {**(self.registry.former if self.registry is not None else {}), self.newest: self.former}
@@ -68,7 +73,7 @@ class Rosters(Members):
         were sent. Without the store it is all that were removed: who has the records holds them against those."""
         former = {voter.member_id for _, voter in self.former_since(self.generation)} | self.unrecorded
         former |= {learner.member_id for report in self.reports.values() for learner in report.last_learners}
-        former |= {learner.member_id for learner in (self.registry.learners if self.registry else ())}
+        former |= {learner.member_id for learner in self.admitted}
         return tuple(i for i in sorted(self._removals) if i in former or self.registry is None)
 
     @property
