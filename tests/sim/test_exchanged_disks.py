@@ -74,10 +74,12 @@ def test_a_voter_keeps_its_data_although_another_has_joined_over_it() -> None:
         assert files is not None
         stage.provider.desired += 1
         new = stage.add("d")
+        stage.store.readers.add("d")  # no record ties its entry to a volume
         new.start_agent()
         await cut_before(stage, new, "join.stamp")
         new.exchange(voter)
         await cut_before(stage, new, "aside.member")
+        stage.store.readers.clear()
 
         new.exchange(voter)
         await stage.until(healthy("abcd"), WELL, "all serve")

@@ -473,7 +473,9 @@ def test_images_do_not_pass_over_a_learner_that_has_more_than_they_and_not_all()
     async def story(stage: Stage) -> None:
         before = await power_cycled(stage)
         await stage.for_seconds(2 * OFTEN)
+        stage.store.readers.add("d")  # no record tells of it, so that no snapshot follows its removal
         learner = await lasting_learner(stage)
+        stage.store.readers.clear()
         await stage.for_seconds(20)
         off(stage, "d")
         stage.store.recover()
