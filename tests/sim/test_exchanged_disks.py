@@ -117,8 +117,10 @@ def test_a_voter_that_is_left_with_the_join_of_another_is_replaced() -> None:
         voter = followers(stage)[0]
         stage.provider.desired += 1
         new = stage.add("d")
+        stage.store.readers.add("d")  # no record ties its entry to a volume
         new.start_agent()
         await cut_before(stage, new, "start.stamp")
+        stage.store.readers.clear()
 
         new.exchange(voter)
 

@@ -369,7 +369,9 @@ def test_a_promotion_by_hand_is_heeded_where_the_survivor_has_logged_it_and_not_
 @pytest.mark.parametrize("returns", [True, False])
 def test_a_voter_on_no_record_whose_volume_is_late_is_awaited_until_given_up(*, returns: bool) -> None:
     async def story(stage: Stage) -> None:
+        stage.store.readers.add("d")  # nor as a learner
         late = await promoted_by_hand(stage)
+        stage.store.readers.clear()
         right = mount_late(late)
         await stage.for_seconds(LONG)
         assert generations(stage) == [1]
