@@ -396,8 +396,10 @@ def test_who_has_heard_of_a_promotion_by_hand_does_not_take_that_back_when_it_lo
         cluster, first, (behind,) = serving(stage), leader(stage), followers(stage)
         stage.store.cut.add(first.name)
         stage.provider.desired, late = 3, stage.add("d")
+        stage.store.readers.add("d")  # no record tells of it
         late.start_agent()
         await stage.until(lambda _: late.process is not None, WELL, "joined")
+        stage.store.readers.clear()
         await stage.for_seconds(10)
         promote_by_hand(stage)
         await stage.for_seconds(35)
