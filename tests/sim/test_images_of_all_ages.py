@@ -314,7 +314,7 @@ def test_an_image_of_when_it_was_alone_is_not_started_beside_an_etcd_that_was_ne
         for name in others:
             stage.add(name).start_agent()
         await stage.until(healthy(f"a{others}"), WELL, "grown")
-        await stage.for_seconds(2 * OFTEN)
+        await stage.for_seconds(2 * OFTEN + 1)  # a moment at which b's agent is left without an answer
         stage.store.down = "503"
         off(stage, f"a{others[1:]}")
         put_back(stage, alone, "a")
