@@ -17,6 +17,7 @@ from eco.core.loans import uninformed
 from eco.core.model import BEING_LISTED, MEMBER, DataSet, Holding, Medium, Presence
 from eco.core.outsiders import (
     answering,
+    is_left_out,
     is_witness,
     last_learners,
     late_learners,
@@ -245,11 +246,12 @@ def _unheard(view: View, memory: Memory, policy: Policy) -> str:
     silent, waited = strangers(view), leaderless(view, memory)
     known = last_learners(view, memory.cautions.last_learners)
     unheard = {*silent, *_leavers(view)} - (view.inspected - off_their_volumes(view, known))
+    unheard |= {v.name for v in known if is_left_out(view, v)}
     learners = sorted({v.name for v in known} & unheard)
     if learners and _may_gain(view, memory, policy):
         order = f"--lost {learners[0]}" if learners[0] in silent else "--yes"
-        way_out = f"or say that it is lost: eco recover {order}"
-        return f"awaiting {listed(learners)}, whose log may be the longest, as it was a learner; {way_out}"
+        doubt = f"whose log may be the longest, as it was a learner{_whereabouts(view, learners[0])}"
+        return f"awaiting {listed(learners)}, {doubt}; or say that it is lost: eco recover {order}"
     left = policy.leaderless + policy.gather_patience - waited
     if not silent or left <= 0:
         return ""
@@ -283,11 +285,21 @@ def _removed(view: View, memory: Memory, policy: Policy) -> str:
         who = f"which may have been a voter ({gap})"
     if not names:
         return ""
-    doubt = f"{who}, and whose disk may hold more than is here: start it on that disk"
-    if view.presence(names[0]) is None and view.group is not None and view.group.partial:
-        doubt += f" (it is awaited while the provider knows less than it could: {view.group.partial})"
+    doubt = f"{who}, and whose disk may hold more than is here: start it on that disk{_whereabouts(view, names[0])}"
     way_out = f"--lost {names[0]}" if view.presence(names[0]) is Presence.PRESENT else "--yes"
     return f"awaiting {listed(names)}, {doubt}; or go on without: eco recover {way_out}"
+
+
+def _whereabouts(view: View, name: str) -> str:
+    """The aside that says why an instance is awaited that is not listed; "" for one that is."""
+    if view.group is None or view.presence(name) is not None:
+        return ""
+    if view.group.partial:
+        return f" (it is awaited while the provider knows less than it could: {view.group.partial})"
+    if volumes := view.group.kept.get(name):
+        either = "attach that to an instance of the group before you give the order, or delete it"
+        return f" ({name} has ended without its {listed([*volumes])}: {either})"
+    return f" ({name} is not listed, and not said to be gone)"
 
 
 def removed_since(view: View, generation: int) -> list[str]:
@@ -333,9 +345,8 @@ def _served_beside(view: View) -> str:
 
 
 def _is_away(view: View, former: Voter, generation: int) -> bool:
-    """Its instance is listed, and nothing is known of its disk. Who stays has begun anew once it reports with data, or
-    has voted again since. An order can only name who is present: any gives up who is being taken away.
-    A provider that knows less than it could may leave those out."""
+    """Its instance is listed, or left out, and nothing is known of its disk. Who stays has begun anew once it reports
+    with data, or has voted again since. An order can only name who is present: any gives up who is being taken away."""
     said, report = view.presence(former.name), view.reports.get(former.name)
     holding = view.holding if former.name == view.o.me else report.holding if report is not None else None
     past = view.registry.past if view.registry is not None else {}
@@ -343,8 +354,7 @@ def _is_away(view: View, former: Voter, generation: int) -> bool:
     votes = any(v.name == former.name for voters in since for v in voters)
     anew = holding is not None and (votes or holding.is_something)
     stays = said is Presence.PRESENT and not anew and former.name not in view.named_lost
-    left_out = said is None and view.group is not None and view.group.partial != ""
-    there = stays or ((said is Presence.LEAVING or left_out) and not view.orders)
+    there = stays or (said is Presence.LEAVING and not view.orders) or is_left_out(view, former)
     return there and view.evidence(former) is Evidence.UNKNOWN and not view.deleted(former)
 
 

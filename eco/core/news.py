@@ -24,7 +24,8 @@ BEYOND_REPAIR = 900.0
 def news(view: View, memory: Memory) -> News:
     """What is to be told after this look."""
     name, since = memory.aloof or ("", view.o.now)
-    return News(_standing(view, memory), _recorded(view), broken=name if view.o.now - since >= BEYOND_REPAIR else "")
+    broken = name if view.o.now - since >= BEYOND_REPAIR else ""
+    return News(_standing(view, memory), _recorded(view, memory), broken)
 
 
 def aloof(view: View) -> str:
@@ -98,8 +99,9 @@ def _forgotten(view: View, memory: Memory) -> bool:
     return view.charter is None and not view.quorum_seen and had
 
 
-def _recorded(view: View) -> tuple[Voter, ...]:
+def _recorded(view: View, memory: Memory) -> tuple[Voter, ...]:
     """Everybody whose data may still count, the newest record of each, sorted."""
     past = view.registry.past if view.registry else {}
-    voters = [*(voter for number in sorted(past) for voter in past[number]), *view.recorded.values()]
+    earlier = [*(voter for _, voter in view.former_since(0)), *(voter for n in sorted(past) for voter in past[n])]
+    voters = [*earlier, *last_learners(view, memory.cautions.last_learners), *view.recorded.values()]
     return tuple(sorted({voter.name: voter for voter in voters}.values(), key=lambda voter: voter.name))

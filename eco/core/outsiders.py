@@ -1,7 +1,8 @@
-"""Outsiders: listed instances that are no voters on record, and may hold something all the same.
+"""Outsiders: instances that are no voters on record, and may hold something all the same.
 
 One may have a newer generation than a store that was set back knows of; one may be a learner, or a voter that was
-promoted by hand, whose volume is late. This says who they are. How long each is awaited is `claims`' to say.
+promoted by hand, whose volume is late; the volume of one may have outlived it. This says who they are. How long each
+is awaited is `claims`' to say.
 """
 
 from __future__ import annotations
@@ -56,6 +57,15 @@ def off_their_volumes(view: View, members: Collection[Voter]) -> set[str]:
 def late_learners(view: View, remembered: Collection[Voter] = ()) -> set[str]:
     """The listed instances that tell of no data, and not of the volume on which they were learners."""
     return off_their_volumes(view, last_learners(view, remembered)) & _dataless(view)
+
+
+def is_left_out(view: View, member: Voter) -> bool:
+    """Whether its instance is not listed, and the provider has yet to tell what became of its disk: it knows less than
+    it could, or follows the volumes that the record names. No order can name such a one: any gives it up."""
+    if view.group is None or view.presence(member.name) is not None or view.orders:
+        return False
+    will_tell = view.group.partial != "" or member.attached != ()
+    return will_tell and view.evidence(member) is Evidence.UNKNOWN and not view.deleted(member)
 
 
 def _dataless(view: View) -> set[str]:

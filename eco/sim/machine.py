@@ -90,7 +90,8 @@ class Machine:
     @property
     def instance(self) -> Instance:
         """As the provider lists it."""
-        return Instance(self.name, self.address, presence=self.presence)
+        attached = tuple(sorted(self.volumes)) if self.provider.attaches else ()
+        return Instance(self.name, self.address, presence=self.presence, attached=attached)
 
     @property
     def own_volume(self) -> str:

@@ -78,6 +78,8 @@ class Provider:
     knows_volumes: bool = True
     claims: bool = False
     """It lists every volume that exists, as Kubernetes does its claims."""
+    attaches: bool = False
+    """It tells which volumes each instance has, as AWS does."""
     written: dict[str, str] = field(default_factory=dict)
     """The names in the list that a person has written for a machine, where that is how the group is known."""
     told_gone: dict[str, float] = field(default_factory=dict)

@@ -177,3 +177,14 @@ def test_a_downgrade_that_keeps_newcomers_out_is_an_alarm(desired: int, *, told:
     o = replace(o, mine=Known(seen), group=Known(replace(o.group.value, desired=desired)))
 
     assert any("etcdctl downgrade cancel" in alarm for alarm in alarms(View(o), Memory(), POLICY)) == told
+
+
+def test_a_provider_hears_of_learners_and_former_voters_too() -> None:
+    """A new agent has never seen their instances, and has to learn what became of their volumes."""
+    o = scene(bare(), {}, charters=(founding(), founding(2, (voter("a"),))))
+    assert isinstance(o.registry, Known)
+    registry = replace(o.registry.value, past={1: (voter("b"),)}, former={1: (voter("c"),)}, learners=(voter("d"),))
+
+    told = news(View(replace(o, registry=Known(registry))), Memory())
+
+    assert [each.name for each in told.voters] == [*"abcd"]

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import shutil
 import time
 from typing import TYPE_CHECKING
 
@@ -12,9 +13,10 @@ from tests.e2e.gateway import NoAnswerError
 from tests.e2e.harness import CROSSED
 from tests.e2e.on_aws import OnAws
 from tests.e2e.patience import CROWDED, eventually, throughout
-from tests.e2e.recovery import append_alone, check_loss, check_no_loss, newest, recovered, snapshots
+from tests.e2e.recovery import append_alone, check_loss, check_no_loss, newest, power_off, recovered, snapshots
 from tests.e2e.scenes import conclude, has_failed
 from tests.e2e.test_operators_word import recover
+from tests.e2e.test_traces_on_real_etcd import holds, last_write
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -212,6 +214,48 @@ def test_a_group_of_which_every_instance_was_terminated_comes_back_from_its_buck
     charter = recovered(fleet, since, number + 1, within=RECOVERY)
     assert charter["origin"] == "a snapshot"
     check_loss(fleet, charter, cluster_id)
+
+
+def test_the_volume_of_a_learner_is_awaited_where_it_outlives_every_instance(fleet: OnAws, tmp_path: Path) -> None:
+    """The agent that waits has seen neither the learner nor its volume."""
+    fleet.played.desired, fleet.played.hooks = 1, {}
+    fleet.born(BIRTH)
+    (voter,) = fleet.nodes.values()
+    voter.ask("snapshot")
+    voter.ask("pause")  # nobody is promoted
+    fleet.played.desired = 2
+    learner = newcomer(fleet, "CATCHING_UP")
+    fleet.ledger.flowing()
+    last = last_write(fleet)
+    eventually(lambda: holds(learner, last), BIRTH, "it holds the last write", explain=fleet.picture)
+
+    power_off([learner])
+    volume = shutil.copytree(learner.data, tmp_path / "volume")
+    fleet.played.spared.add(learner.name)
+    terminated(fleet, [voter.name, learner.name])
+    fleet.played.desired = 1
+    heir = newcomer(fleet, "RESEEDING")
+    heir.explains(f"awaiting {learner.name}, .* has ended without its vol-", RECOVERY)
+    power_off([heir])
+    shutil.rmtree(heir.data)
+    shutil.move(volume, heir.data)
+    heir.revive()
+    heir.explains(f"awaiting {learner.name}, ", RECOVERY)
+    given = recover(heir, "--yes", "--no-follow")
+
+    assert given.returncode == 0, given.stderr
+    fleet.settled(1, 2 * RECOVERY)
+    assert fleet.judge() == ()
+
+
+def newcomer(fleet: OnAws, situation: str) -> Node:
+    """The node that says this, of those that the group has and wants."""
+
+    def found() -> Node | None:
+        wanted = (fleet.nodes[one.name] for one in fleet.played.now() if one.counts and one.power == "running")
+        return next((node for node in wanted if node.situation == situation), None)
+
+    return eventually(found, RECOVERY, f"a new instance is {situation}", explain=fleet.picture)
 
 
 def test_the_loss_of_a_zone_costs_no_write_and_its_node_is_replaced_elsewhere_row33(trio: OnAws) -> None:

@@ -3412,4 +3412,18 @@ FOUND = (
         "not disk.promoting",
         "tests/core/test_forced_data.py::test_forced_data_that_had_lagged_is_not_taken_for_an_image",
     ),
+    mutant(
+        "found: a learner that is not listed is not awaited",
+        "eco/core/claims.py",
+        "for v in known if is_left_out(view, v)",
+        "for v in known if False",
+        "tests/sim/test_unlisted_disks.py::test_it_is_awaited_while_the_provider_knows_less_than_it_could[learner]",
+    ),
+    mutant(
+        "found: the volume of a former voter counts for nothing once its instance is not listed",
+        "eco/core/outsiders.py",
+        " or member.attached != ()",
+        "",
+        "tests/sim/test_unlisted_disks.py::test_a_volume_that_outlives_its_instance_is_gone_on_from_on_another[removed]",
+    ),
 )

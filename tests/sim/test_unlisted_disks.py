@@ -1,0 +1,131 @@
+"""A learner, or a voter that was removed, is in no list any more when all voters are lost. Its disk is still there."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+import pytest
+
+from eco.sim.stage import healthy
+from tests.sim.stories import AVAILABLE, LONG, WELL, founded, generations, lasting_learner, leave_only, told
+from tests.sim.test_removed_members import kept, removed
+from tests.sim.test_restored_stores import recover
+
+if TYPE_CHECKING:
+    from eco.sim.machine import Machine
+    from eco.sim.stage import Stage
+
+ROLES = pytest.mark.parametrize("role", ["learner", "removed"])
+
+
+async def left_alone(stage: Stage, role: str, *, attaches: bool = True) -> Machine:
+    """It is off, and has more than the newest snapshot. The voters are destroyed, and n is new."""
+    stage.provider.attaches = attaches
+    await stage.for_seconds(60)
+    if role == "learner":
+        last = await lasting_learner(stage)
+        await stage.for_seconds(20)
+        await leave_only(stage, last.name)
+        stage.store.recover()
+    else:
+        last = await removed(stage)
+        for name in "ab":
+            stage.take_away(name, gone=True)
+    last.lose_power()
+    stage.provider.desired = 1
+    stage.add("n").start_agent()
+    return last
+
+
+async def awaited(stage: Stage, name: str, why: str) -> None:
+    await stage.for_seconds(LONG)
+
+    assert generations(stage) == [1]
+    assert all(words in stage.scene() for words in (f"awaiting {name}, ", why, "eco recover --yes"))
+
+
+@ROLES
+def test_it_is_awaited_while_its_instance_is_detached(role: str) -> None:
+    async def story(stage: Stage) -> None:
+        last = await left_alone(stage, role)
+        last.listed = False
+        await awaited(stage, last.name, "not listed, and not said to be gone")
+
+        last.list_again()
+        last.power_on()
+
+        await kept(stage, last.volume)
+
+    told("abc", story, loses=True)
+
+
+@ROLES
+def test_it_is_awaited_while_the_provider_knows_less_than_it_could(role: str) -> None:
+    async def story(stage: Stage) -> None:
+        last = await left_alone(stage, role, attaches=False)
+        stage.provider.partial, last.listed = "the API is away", False
+        await awaited(stage, last.name, "knows less than it could: the API is away")
+
+        stage.provider.partial = ""
+        last.list_again()
+        last.power_on()
+
+        await kept(stage, last.volume)
+
+    told("abc", story, loses=True)
+
+
+@ROLES
+def test_a_volume_that_outlives_its_instance_is_gone_on_from_on_another(role: str) -> None:
+    async def story(stage: Stage) -> None:
+        last = await left_alone(stage, role)
+        stage.take_away(last.name, gone=False, kept=True)
+        await awaited(stage, last.name, "not said to be gone")
+
+        stage.provider.desired = 2
+        stage.add("o", stage.away.pop(last.volume.id)).start_agent()
+        await stage.for_seconds(60)
+        await recover(stage, "n")
+
+        await kept(stage, last.volume)
+        await stage.until(healthy("no"), WELL, "well")
+
+    told("abc", story, loses=True)
+
+
+@ROLES
+@pytest.mark.parametrize("end", ["gone", "order"])
+def test_the_wait_ends(role: str, end: str) -> None:
+    async def story(stage: Stage) -> None:
+        last = await left_alone(stage, role)
+        stage.take_away(last.name, gone=False)
+        await awaited(stage, last.name, "not said to be gone")
+
+        if end == "gone":
+            stage.provider.gone.add(last.name)
+        else:
+            await recover(stage, "n")
+
+        await stage.until(founded(2), 60, "recovered")
+
+    told("abc", story, loses=True)
+
+
+@ROLES
+def test_available_loses_its_patience(role: str) -> None:
+    async def story(stage: Stage) -> None:
+        stage.take_away((await left_alone(stage, role)).name, gone=False)
+
+        await stage.until(founded(2), WELL, "recovered")
+
+    told("abc", story, loses=True, policy=AVAILABLE)
+
+
+@ROLES
+def test_it_is_not_awaited_where_the_provider_will_never_tell_what_became_of_it(role: str) -> None:
+    async def story(stage: Stage) -> None:
+        stage.take_away((await left_alone(stage, role, attaches=False)).name, gone=False)
+
+        await stage.until(founded(2), WELL, "recovered")
+
+    told("abc", story, loses=True)
