@@ -184,11 +184,15 @@ def frozen(machine: Machine, number: int = 0) -> Callable[[Stage], bool]:
     return is_frozen
 
 
-async def lasting_learner(stage: Stage, name: str = "d") -> Machine:
-    """A fourth machine that has joined and stays a learner: the store is down from then on."""
+async def lasting_learner(stage: Stage, name: str = "d", *, on_record: bool = True) -> Machine:
+    """A fourth machine that has joined and stays a learner: the store is down from then on. Unless it is to be
+    `on_record`, the store has refused what it wrote of its join."""
     stage.provider.desired = 4
+    if not on_record:
+        stage.store.readers.add(name)
     learner = stage.add(name)
     learner.start_agent()
     await stage.until(lambda _: learner.process is not None, WELL, "joined", every=INSTANT)
+    stage.store.readers.discard(name)
     stage.store.down = "503"
     return learner

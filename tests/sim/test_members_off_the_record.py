@@ -95,11 +95,11 @@ def test_a_learner_that_reboots_is_awaited_where_the_logs_prove_nothing(listed: 
     told("abc", story)
 
 
-async def ahead_as_a_learner(stage: Stage, name: str = "d") -> Machine:
+async def ahead_as_a_learner(stage: Stage, name: str = "d", *, on_record: bool = True) -> Machine:
     """It has lost its power, and holds writes that the one voter lacks which is left. The store is down."""
     await stage.for_seconds(20)
     behind = followers(stage)[0]
-    learner = await lasting_learner(stage, name)
+    learner = await lasting_learner(stage, name, on_record=on_record)
     assert behind.agent is not None
     loop = behind.agent.loop
     await stage.until(lambda _: any(v.volume for v in loop.memory.cautions.last_learners), WELL, "seen on its volume")
@@ -119,22 +119,29 @@ async def left_with(stage: Stage, behind: Machine, learner: Machine) -> None:
     stage.network.heal()
 
 
+async def awaited_while_its_volume_is_late(stage: Stage, late: Machine, *, returns: bool) -> None:
+    """d reboots without its volume as the store is back. Nothing is founded until that `returns`, or is given up."""
+    right = mount_late(late)
+    stage.store.recover()
+    await stage.for_seconds(LONG)
+    assert generations(stage) == [1]
+    assert "eco recover --lost d" in stage.scene()
+
+    if returns:
+        late.remount(right)
+    else:
+        await recover(stage, "d", "d")
+
+    await stage.until(founded(2), WELL, "recovered")
+
+
 @pytest.mark.parametrize("returns", [True, False])
 def test_a_learner_whose_volume_is_late_is_awaited_until_given_up(*, returns: bool) -> None:
     async def story(stage: Stage) -> None:
         late = await ahead_as_a_learner(stage)
-        right = mount_late(late)
-        stage.store.recover()
-        await stage.for_seconds(LONG)
-        assert generations(stage) == [1]
-        assert "eco recover --lost d" in stage.scene()
 
-        if returns:
-            late.remount(right)
-        else:
-            await recover(stage, "d", "d")
+        await awaited_while_its_volume_is_late(stage, late, returns=returns)
 
-        await stage.until(founded(2), WELL, "recovered")
         assert (stage.judge.charters[2].by == "d") is returns
 
     told("abc", story, loses=not returns)
@@ -163,9 +170,7 @@ def test_a_learner_is_awaited_that_came_after_the_survivors_last_look_at_a_quoru
         behind = followers(stage)[0]
         assert behind.agent is not None
         behind.agent.life.pause()
-        stage.store.readers.add("d")  # no record tells of it
-        learner = await lasting_learner(stage)
-        stage.store.readers.clear()
+        learner = await lasting_learner(stage, on_record=False)
         await stage.for_seconds(5)
         await left_with(stage, behind, learner)
         await stage.for_seconds(10)
@@ -210,9 +215,7 @@ def test_a_learner_whose_volume_is_late_hears_that_from_a_peer_and_restores_no_s
     """It is the first by name, and all that it knew lies on that volume."""
 
     async def story(stage: Stage) -> None:
-        stage.store.readers.add("a")  # no record tells of it
-        late = await ahead_as_a_learner(stage, "a")
-        stage.store.readers.clear()
+        late = await ahead_as_a_learner(stage, "a", on_record=False)
         (voter,) = (machine for machine in stage.machines.values() if machine.process is not None)
         right = mount_late(late)
         voter.lose_power()
@@ -236,18 +239,8 @@ def test_a_learner_that_no_survivor_has_seen_is_awaited_while_its_volume_is_late
         late = await lasting_learner(stage)
         await stage.for_seconds(20)
         await leave_only(stage, late.name)
-        right = mount_late(late)
-        stage.store.recover()
-        await stage.for_seconds(LONG)
-        assert generations(stage) == [1]
-        assert "eco recover --lost d" in stage.scene()
 
-        if returns:
-            late.remount(right)
-        else:
-            await recover(stage, "d", "d")
-
-        await stage.until(founded(2), WELL, "recovered")
+        await awaited_while_its_volume_is_late(stage, late, returns=returns)
 
     told("abc", story, loses=not returns)
 
@@ -304,11 +297,11 @@ def test_a_learner_that_was_wiped_is_not_awaited() -> None:
     told("abc", story, loses=True)
 
 
-async def promoted_by_hand(stage: Stage) -> Machine:
+async def promoted_by_hand(stage: Stage, *, on_record: bool = True) -> Machine:
     """d, a voter of which no roster tells. One founder is left, which has heard of that, and lacks what d holds."""
     await stage.for_seconds(20)
     cluster, behind = serving(stage), followers(stage)[0]
-    learner = await lasting_learner(stage)
+    learner = await lasting_learner(stage, on_record=on_record)
     await stage.for_seconds(10)
     (member,) = set(cluster.members) - set(cluster.voters())
     cluster.promote(member)
@@ -369,20 +362,10 @@ def test_a_promotion_by_hand_is_heeded_where_the_survivor_has_logged_it_and_not_
 @pytest.mark.parametrize("returns", [True, False])
 def test_a_voter_on_no_record_whose_volume_is_late_is_awaited_until_given_up(*, returns: bool) -> None:
     async def story(stage: Stage) -> None:
-        stage.store.readers.add("d")  # nor as a learner
-        late = await promoted_by_hand(stage)
-        stage.store.readers.clear()
-        right = mount_late(late)
-        await stage.for_seconds(LONG)
-        assert generations(stage) == [1]
-        assert "eco recover --lost d" in stage.scene()
+        late = await promoted_by_hand(stage, on_record=False)
 
-        if returns:
-            late.remount(right)
-        else:
-            await recover(stage, "d", "d")
+        await awaited_while_its_volume_is_late(stage, late, returns=returns)
 
-        await stage.until(founded(2), WELL, "recovered")
         assert (stage.judge.charters[2].by == "d") is returns
 
     told("abc", story, loses=not returns)

@@ -155,9 +155,7 @@ def test_images_await_a_learner_that_has_told_of_more_and_falls_silent(*, return
     async def story(stage: Stage) -> None:
         before = await power_cycled(stage)
         await stage.for_seconds(2 * OFTEN)
-        stage.store.readers.add("d")  # no record tells of it
-        await lasting_learner(stage)
-        stage.store.readers.clear()
+        await lasting_learner(stage, on_record=False)
         await stage.for_seconds(20)
         await stage.until(in_step("d"), WELL, "in step", every=INSTANT)
         off(stage)
@@ -473,9 +471,7 @@ def test_images_do_not_pass_over_a_learner_that_has_more_than_they_and_not_all()
     async def story(stage: Stage) -> None:
         before = await power_cycled(stage)
         await stage.for_seconds(2 * OFTEN)
-        stage.store.readers.add("d")  # no record tells of it, so that no snapshot follows its removal
-        learner = await lasting_learner(stage)
-        stage.store.readers.clear()
+        learner = await lasting_learner(stage, on_record=False)  # so that no snapshot follows its removal
         await stage.for_seconds(20)
         off(stage, "d")
         stage.store.recover()
