@@ -278,6 +278,7 @@ class Archive(Protocol):
         members: tuple[str, ...],
         voters: tuple[Id, ...] = (),
         unsure: int = 0,
+        served: int | None = None,
         progress: Callable[[int], None],
     ) -> Snapshot:
         """Store what etcd streams (`EtcdApi.snapshot`), which is closed at the end.

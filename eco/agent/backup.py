@@ -428,6 +428,7 @@ class Backups:
             members=tuple(sorted(members)),
             voters=_voters(view) if view.serving else (),
             unsure=unsure,
+            served=view.registry.alive.served if view.registry else None,
             progress=lambda came: self._progress(came, size),
         )
 

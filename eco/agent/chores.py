@@ -22,6 +22,7 @@ from eco.core.adrift import unmoored
 from eco.core.claims import leaderless
 from eco.core.model import Beat, Data, Observation, Running
 from eco.core.news import news
+from eco.core.reseeding import UNHEARD
 from eco.core.sight import Known, Unknown
 from eco.core.survivors import told_registry
 from eco.core.view import View, view_of
@@ -184,6 +185,8 @@ class Records:
     _beat_at: float | None = field(default=None, repr=False)
     _counted: tuple[int | None, float] | None = field(default=None, repr=False)
     """The `alive` counter, and when it was first seen."""
+    _dated: dict[int, float] = field(default_factory=dict, repr=False)
+    """The counter of my last beat, and when that was."""
     _wrote: int | None = field(default=None, repr=False)
     """What I have last made of it as the leader's agent, while I am that."""
     _contested_at: float = field(default=-inf, repr=False)
@@ -300,6 +303,7 @@ class Records:
             if lately and self._wrote is not None and before.counter > self._wrote:
                 self._contested_at = o.now
             self.world.care.note(contested=self._wrote is not None and o.now - self._contested_at < SILENT)
+            since = self._dated.get(before.counter, self._counted[1] - UNHEARD)  # another's is older than my first look
             beat = Beat(
                 before.counter + 1,
                 generation=number,
@@ -308,7 +312,9 @@ class Records:
                 authority=self.world.authority,
                 reached={m: max(index, had.get(m, 0)) for m, index in view.applied.items()},
                 group=view.group.identity if view.group else "",
+                served=before.served + int(o.now) - int(since),
             )
+            self._dated = {beat.counter: o.now}
             self._wrote = beat.counter if view.leading else None
             await self.world.registry.beat(beat)
             self._beat_at = o.now

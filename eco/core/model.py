@@ -214,7 +214,9 @@ class Beat(Struct, frozen=True):
     Its cluster had come to this raft index and revision, as this generation (0: not told), and each voter to the index
     that it had applied, `reached`, by member id. `authority` is the number of the one that signed the agent's
     certificate, 0 for none: what the store loses of `tls/` was there. `at` is the time on its wall clock,
-    `group` what its provider calls its group, "" where that is not known.
+    `group` what its provider calls its group, "" where that is not known. `served` are seconds that each sign of life
+    hands on to the next, and that no wall clock touches: between two, the cluster has served for no longer than these
+    differ.
     """
 
     counter: int
@@ -226,6 +228,7 @@ class Beat(Struct, frozen=True):
     generation: int = 0
     reached: dict[Id, int] = field(default_factory=dict)
     group: str = ""
+    served: int = 0
 
 
 SIGHTING = "sighting.json"
@@ -326,7 +329,7 @@ class Snapshot(Struct, frozen=True):
     `members` are names, for people; `voters` are those who voted before it was taken, none where its member did not
     serve: then its data may be much older than `taken_at`. `removed`: the members whose removal it holds.
     The last `unsure` entries of a final snapshot were in a log, and not known to be committed. `authentication` is on
-    in it.
+    in it. `served` is that of the sign of life which its taker had last read before, None where it had read none.
     """
 
     key: str
@@ -350,6 +353,7 @@ class Snapshot(Struct, frozen=True):
     unsure: int = 0
     authentication: bool = False
     seal: Seal | None = None
+    served: int | None = None
 
     @property
     def original(self) -> bool:

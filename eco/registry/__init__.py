@@ -82,6 +82,8 @@ RECALLED = 8
 
 _OWNER = "cluster.json"
 _BEAT = "alive.json"
+_AGES = 1 << 40
+"""Seconds for which no cluster has served."""
 TRIED = "tried.json"
 """What is replaced to see whether the beat could be. Nobody reads it."""
 _MANIFEST = re.compile(r"snapshots/([0-9]{8})/[0-9a-f]{16}-.+\.json")
@@ -239,10 +241,12 @@ class Registry:
         if _BEAT not in keys:
             return Beat(0)
         try:
-            return await self._read(Beat, _BEAT) or Beat(0)
+            beat = await self._read(Beat, _BEAT) or Beat(0)
         except Corrupt:
             raw = await self._ask(self._store.read(self._at(_BEAT)))
             return Beat(crc32(raw) if raw is not None else 0)
+        # Manifests repeat these seconds, and one with an impossible number would not count.
+        return beat if 0 <= beat.served < _AGES else replace(beat, served=0)
 
     def _recalled(self, beat: Beat, charters: tuple[Charter, ...]) -> Beat:
         """A beat that is missing, or cannot be read, does not take back how far the disks had come."""

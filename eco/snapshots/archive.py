@@ -237,6 +237,7 @@ class Archive:
         members: tuple[str, ...],
         voters: tuple[Id, ...] = (),
         unsure: int = 0,
+        served: int | None = None,
         progress: Callable[[int], None],
     ) -> Snapshot:
         """As `eco.ports.Archive.save`."""
@@ -253,6 +254,7 @@ class Archive:
             members=members,
             voters=voters,
             unsure=unsure,
+            served=served,
             seal=seal,
         )
         taken = await self._taken()

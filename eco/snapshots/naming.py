@@ -66,6 +66,7 @@ class Manifest(Struct, frozen=True):
     unsure: int = 0
     authentication: bool = False
     seal: Seal | None = None
+    served: int | None = None
 
     def snapshot(self) -> Snapshot:
         """The value of the core; its key follows from the contents."""
@@ -162,8 +163,8 @@ def _flaw(manifest: Manifest, cluster: str) -> str:
         return f"is one of the cluster {manifest.cluster!r}"
     if min(manifest.generation, manifest.revision, manifest.consistent_index, manifest.stored_size) < 1:
         return "describes nothing that was ever taken"
-    if min(manifest.term, manifest.unsure) < 0:
-        return "has a raft term, or a number of entries, below 0"
+    if min(manifest.term, manifest.unsure, manifest.served or 0) < 0:
+        return "has a raft term, or a number of entries or of seconds, below 0"
     if any(isinstance(value, int) and value >= _BEYOND for value in asdict(manifest).values()):
         return "has a number beyond 64 bits"
     if manifest.raw_size <= _HASH_SIZE or manifest.raw_size % _SECTOR != _HASH_SIZE:

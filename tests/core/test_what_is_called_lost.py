@@ -9,7 +9,7 @@ from msgspec.structs import replace
 
 from eco.core.decision import CHARTER, Cautions, Memory
 from eco.core.model import ArchiveView, Beat, Order, Origin, Snapshot, Work
-from eco.core.reseeding import loss
+from eco.core.reseeding import age, loss
 from eco.core.sight import Known
 from eco.core.steps import Found
 from eco.core.tick import tick
@@ -76,6 +76,18 @@ def test_a_misnamed_backup_is_named_where_it_might_have_come_first() -> None:
 def test_no_seconds_are_told_of_a_snapshot_that_may_have_been_lent_to_the_next_generation() -> None:
     assert "up to 60 s" in said()
     assert "up to" not in said(alive=replace(BEAT, generation=2))
+
+
+@pytest.mark.parametrize(
+    ("before", "after", "seconds"),
+    [(100, 1000, 960), (0, 1000, 1060), (100, 110, 360), (None, 1000, None), (100, 0, None), (100, 100, None)],
+)
+def test_the_seconds_are_the_more_of_count_and_clocks_and_none_without_a_count(
+    before: int | None, after: int, seconds: int | None
+) -> None:
+    beat = replace(BEAT, at="2026-03-01T10:05:00+00:00", index=90, served=after)
+
+    assert age(View(scene(bare(), {}, alive=beat)), replace(LAST, voters=("ma",), served=before)) == seconds
 
 
 def test_the_end_of_a_log_that_nobody_confirmed_is_told_all_the_same() -> None:

@@ -3426,4 +3426,11 @@ FOUND = (
         "",
         "tests/sim/test_unlisted_disks.py::test_a_volume_that_outlives_its_instance_is_gone_on_from_on_another[removed]",
     ),
+    mutant(
+        "found: the seconds of a loss are those between two clocks",
+        "eco/core/reseeding.py",
+        "max(counted, seen - taken)",
+        "(seen - taken)",
+        "tests/sim/test_wrong_clocks.py::test_no_fewer_seconds_are_told_than_were_lost_and_not_many_more[the taker]",
+    ),
 )

@@ -313,6 +313,13 @@ async def test_the_beat_says_how_far_the_cluster_has_come() -> None:
     assert view.alive.at == "2026-01-02T03:04:05+00:00"
 
 
+@pytest.mark.parametrize("served", [-1, 1 << 64])
+async def test_seconds_that_no_manifest_could_repeat_are_counted_anew(served: int) -> None:
+    view = await registry(holding(OWNER, FIRST, Beat(7, served=served))).look()
+
+    assert view.alive == Beat(7)
+
+
 async def test_a_beat_of_an_earlier_eco_is_one() -> None:
     store = holding(OWNER, FIRST, Beat(7, "a", "t"))
     store.objects["prod/alive.json"] = b'{"version":1,"counter":7,"by":"a","at":"t"}'

@@ -76,6 +76,8 @@ def test_any_node_gives_a_name_that_is_ours_and_a_key(by: str) -> None:
         ("consistent_index", -1),
         ("consistent_index", 0),
         ("term", -1),
+        ("served", -1),
+        ("served", 10**400),
         ("taken_at", "2026-11-21T19:37:47+00:00"),
         ("taken_at", "2026-11-21T19:37:46+01:00"),
         ("taken_at", "yesterday"),
@@ -100,7 +102,7 @@ def test_a_manifest_with_one_wrong_field_is_corrupt(field: str, value: object) -
         naming.described(json.dumps(told).encode(), KEY, "prod")
 
 
-OPTIONAL = {"version", "voters", "removed", "unsure", "authentication", "seal"}
+OPTIONAL = {"version", "voters", "removed", "unsure", "authentication", "seal", "served"}
 """What manifests of earlier times may lack."""
 
 
