@@ -279,7 +279,8 @@ def _removed(view: View, memory: Memory, policy: Policy) -> str:
     if archive_of(view) is None or not _may_gain(view, memory, policy):
         return ""
     generation = min(source.generation, view.newest) if (source := best(view)) is not None else view.newest
-    names, who = removed_since(view, generation), "which was removed"
+    names = removed_since(view, generation)
+    who = "which was removed" if generation == view.newest else "which was removed or a learner"
     if not names and (gap := _gap(view, generation)):
         names = sorted({*strangers(view), *_leavers(view)} - {view.o.me} | unmounted(view))
         who = f"which may have been a voter ({gap})"
@@ -303,7 +304,7 @@ def _whereabouts(view: View, name: str) -> str:
 
 
 def removed_since(view: View, generation: int) -> list[str]:
-    """The former voters, from that generation on, who are away, and whose removal nothing that is left here holds."""
+    """The former members, from that generation on, who are away, and whose removal nothing that is left here holds."""
     applied = {(generation, member) for member in removals(view, generation)}
     former = ((number, v) for number, v in view.former_since(generation) if (number, v.member_id) not in applied)
     return sorted({v.name for number, v in former if _is_away(view, v, number)})
@@ -352,7 +353,9 @@ def _is_away(view: View, former: Voter, generation: int) -> bool:
     past = view.registry.past if view.registry is not None else {}
     since = (*view.voter_sets, *(voters for number, voters in past.items() if number >= generation))
     votes = any(v.name == former.name for voters in since for v in voters)
-    anew = holding is not None and (votes or holding.is_something)
+    # The record of a learner names no data set that could be missed, but the volume that it would lie on.
+    shown = not former.incarnation and former.name in view.inspected and view.is_on_its_volume(former)
+    anew = shown or (holding is not None and (votes or holding.is_something))
     stays = said is Presence.PRESENT and not anew and former.name not in view.named_lost
     there = stays or (said is Presence.LEAVING and not view.orders) or is_left_out(view, former)
     return there and view.evidence(former) is Evidence.UNKNOWN and not view.deleted(former)

@@ -324,7 +324,7 @@ def _reseeding(view: View, memory: Memory, policy: Policy, because: str) -> Step
 def _bereft(view: View, memory: Memory, policy: Policy, because: str) -> Step:
     accepted = view.may_begin_empty  # then a birth only waits for what `because` names
     removed = seeding.listed(names) if (names := removed_since(view, view.last_birth)) else ""
-    first = removed and f"the disk of {removed}, which was removed, may still hold data: start it on that disk; or "
+    first = removed and f"the disk of {removed}, which was a member, may still hold data: start it on that disk; or "
     way_out = "" if accepted else f"; {first}`eco recover --accept-data-loss` begins an empty cluster in its place"
     mine = reseeding.tidy(view) or _renewed(view, policy)
     return mine or reseeding.outlived(view, memory) or Hold(because + way_out)

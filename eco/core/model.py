@@ -243,7 +243,7 @@ class RegistryView(Struct, frozen=True):
     proof that we see the same store. `snapshots`: the store holds at least one snapshot, ours
     or the original operator's.
     `past` holds, by generation, every voter that an earlier founded generation's charter or unsettled rosters name;
-    `former` those whom the last few of them had removed before.
+    `former` those whom the last few of them had removed before, and their learners.
     `orders` are the operator's, for numbers that are not decided yet, as long as nobody has served since. `authority`
     is the number of the newest authority for certificates that is there or was, 0 without any.
     """

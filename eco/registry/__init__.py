@@ -206,7 +206,7 @@ class Registry:
             owners=tuple(filter(None, (owner.owner, *(deed.owner for deed in deeds)))) if owner else (),
             charters=charters,
             rosters=rosters,
-            learners=await self._learners(keys, _founded(charters), rosters),
+            learners=await self._learners(keys, _founded(charters), (v for each in rosters for v in each.voters)),
             greetings={greeting.incarnation: greeting.nonce for greeting in greetings},
             snapshots=any(map((_MANIFEST if charters else BACKUP).fullmatch, keys))
             or await self._has_foreign(charters),
@@ -304,9 +304,9 @@ class Registry:
                 raise Corrupt(f"roster {seq} of generation {generation} is not the one that was confirmed")
         return tuple(replace(roster, confirmed=roster.seq in confirmed) for roster in rosters)
 
-    async def _learners(self, keys: frozenset[str], generation: int, rosters: tuple[Roster, ...]) -> tuple[Voter, ...]:
-        """Who was let into the generation, and is in none of its rosters."""
-        rostered = {voter.member_id for roster in rosters for voter in roster.voters}
+    async def _learners(self, keys: frozenset[str], generation: int, voters: Iterable[Voter]) -> tuple[Voter, ...]:
+        """Who was let into the generation, and is none of these voters."""
+        rostered = {voter.member_id for voter in voters}
         admitted = filter(None, map(_ADMISSION.fullmatch, keys))
         unnamed = (named[0] for named in admitted if int(named[1]) == generation and named[2] not in rostered)
         return tuple(admission.learner for admission in await self._passable(Admission, unnamed))
@@ -325,14 +325,16 @@ class Registry:
     async def _former(
         self, keys: frozenset[str], charters: tuple[Charter, ...], past: Mapping[int, tuple[Voter, ...]]
     ) -> tuple[dict[int, tuple[Voter, ...]], int]:
-        """The other voters that the last of those generations have had, the newest record of each; and the newest
-        generation that may have had more, as a roster cannot be read."""
+        """The other members that the last of those generations have had, learners too, the newest record of each; and
+        the newest generation that may have had more, as a roster cannot be read."""
         recent, logs = sorted(past)[-RECALLED:], _logs(keys)
         named = {charter.number: list(charter.founders) for charter in charters if charter.number in recent}
         unread = {where: n for n in recent for where in logs.get(n, {}) if not where.endswith(_CONFIRMED)}
         for roster in await self._passable(Roster, unread):
             named[roster.generation] += roster.voters
             del unread[key(roster)]
+        for number, members in named.items():
+            members.extend(await self._learners(keys, number, members))
         last = {(number, v.member_id) for number in recent for v in past[number]}
         former = {
             n: tuple({v.member_id: v for v in vs if (n, v.member_id) not in last}.values()) for n, vs in named.items()

@@ -3433,4 +3433,11 @@ FOUND = (
         "(seen - taken)",
         "tests/sim/test_wrong_clocks.py::test_no_fewer_seconds_are_told_than_were_lost_and_not_many_more[the taker]",
     ),
+    mutant(
+        "found: the learners of an earlier generation are forgotten",
+        "eco/registry/__init__.py",
+        "members.extend(await self._learners(keys, number, members))",
+        "pass",
+        f"{UNRECORDED}a_learner_is_awaited_when_the_next_generation_is_lost_before_its_first_snapshot[mounted]",
+    ),
 )

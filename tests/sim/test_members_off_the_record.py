@@ -32,6 +32,7 @@ from tests.sim.stories import (
     told,
     wipe,
 )
+from tests.sim.test_removed_members import kept
 from tests.sim.test_restored_stores import looked, recover, restore
 
 if TYPE_CHECKING:
@@ -930,3 +931,33 @@ def test_a_snapshot_follows_the_removal_of_a_learner_so_that_it_is_not_awaited()
         await stage.until(founded(2), LONG, "recovered")
 
     told("abc", story, loses=True)
+
+
+@pytest.mark.parametrize("end", ["mounted", "wiped", "order"])
+def test_a_learner_is_awaited_when_the_next_generation_is_lost_before_its_first_snapshot(end: str) -> None:
+    """The first recovery did without it, as the logs proved that nothing was missing."""
+
+    async def story(stage: Stage) -> None:
+        await stage.for_seconds(60)
+        learner = await lasting_learner(stage)
+        await stage.for_seconds(20)
+        learner.lose_power()
+        wipe(stage.machines["b"])
+        stage.store.recover()
+        await stage.until(founded(2), WELL, "recovered from a", every=INSTANT)
+        wipe(stage.machines["a"])
+        right = mount_late(learner)
+        await stage.for_seconds(LONG)
+        assert generations(stage) == [1, 2]
+        assert "awaiting d, which was removed or a learner" in stage.scene()
+
+        if end == "order":
+            await recover(stage, "a", "d")
+        else:
+            learner.remount(right)
+        if end == "wiped":
+            wipe(learner)
+
+        await (kept(stage, right, 3) if end == "mounted" else stage.until(founded(3), WELL, "recovered"))
+
+    told("ab", story, loses=True)

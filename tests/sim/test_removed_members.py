@@ -542,7 +542,7 @@ def test_where_no_snapshot_is_left_it_is_named_before_an_empty_cluster_is_offere
         agent = stage.machines["a"].agent
         assert agent is not None
         assert agent.decision is not None
-        assert "the disk of c, which was removed, may still hold data" in agent.decision.because
+        assert "the disk of c, which was a member, may still hold data" in agent.decision.because
         leaves.power_on()
 
         await kept(stage, leaves.volume)

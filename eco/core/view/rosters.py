@@ -63,7 +63,7 @@ class Rosters(Members):
         return self.registry.learners if self.registry is not None else ()
 
     def former_since(self, generation: int) -> list[tuple[int, Voter]]:
-        """Those, and the former voters of earlier generations from this one on, each behind its generation."""
+        """Those, and earlier generations' former voters and learners from this one on, each behind its generation."""
         former = {**(self.registry.former if self.registry is not None else {}), self.newest: self.former}
         return [(number, voter) for number, voters in former.items() if number >= generation for voter in voters]
 
