@@ -83,6 +83,16 @@ run "another_kind_of_store_is_refused" {
   expect_failures = [terraform_data.store]
 }
 
+run "another_directory_is_refused" {
+  command = plan
+
+  variables {
+    config = { snapshot = { dir = "/mnt/other" } }
+  }
+
+  expect_failures = [terraform_data.store]
+}
+
 run "another_name_is_refused_with_the_same_records_too" {
   command = plan
 
