@@ -5,6 +5,9 @@ of the volumes: one may have been made to outlive its instance, or was taken out
 newest data. So each volume that an instance ever had is asked for by its id, and the instance is gone when none of them
 exists any more. Which they are is seen while it lives, by this agent, or by one whose record of the cluster's voters
 says so. Where nobody saw it, nothing is concluded.
+
+An answer may lack a volume because it is older than that. So one that was not to be deleted with its instance is
+awaited until it has been known for longer than answers lag: that takes no clock but this agent's own.
 """
 
 from __future__ import annotations
@@ -14,10 +17,13 @@ from typing import TYPE_CHECKING, Any
 from eco.core.model import Medium
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Mapping
+    from collections.abc import Collection, Iterable, Mapping
+
+    from eco.core.model import Voter
 
 FORGOTTEN = 300.0
-"""Seconds for which EC2 must know nothing of an instance that there was: its answers may be older than that was."""
+"""Seconds by which EC2's answers may lag behind a new instance or volume ("Eventual consistency in the Amazon EC2
+API"): for so long it must know nothing of an instance that there was."""
 
 _ENDING = ("shutting-down", "terminated")
 
@@ -29,6 +35,9 @@ class Fates:
         """Nothing is known yet."""
         self._volumes: dict[str, set[str]] = {}
         self._media: dict[str, Medium] = {}
+        self._doomed: dict[str, bool] = {}
+        """Whether each volume is to be deleted with its instance, by the last that is known."""
+        self._known_since: dict[str, float] = {}
         self._ended: set[str] = set()
         self._deleted: set[str] = set()
         self._lacking: set[str] = set()
@@ -50,15 +59,22 @@ class Fates:
         return tuple(sorted(self._volumes.get(name, ())))
 
     def medium(self, name: str) -> Medium | None:
-        """What is to become of this instance's volumes at its end; None when it was not seen alive."""
+        """Whether every volume that this instance has had ends with it; None when it was not seen alive."""
         return self._media.get(name)
 
-    def recall(self, recorded: Mapping[str, Collection[str]]) -> bool:
-        """Take in which volumes the records name, by instance. True when there was news in it."""
-        news = {name: volumes for name, volumes in recorded.items() if {*volumes} - self._volumes.get(name, set())}
-        for name, volumes in news.items():
-            self._volumes.setdefault(name, set()).update(volumes)
-        return bool(news)
+    def recall(self, recorded: Iterable[Voter]) -> bool:
+        """Take in which volumes the records name, and what is to become of them. True when one was not known.
+
+        A record dooms no volume that its instance was seen without, or seen to spare.
+        """
+        has_news = False
+        for voter in recorded:
+            for volume in voter.attached:
+                may_be_doomed = self._doomed.get(volume, voter.name not in self._media)
+                self._doomed[volume] = may_be_doomed and voter.medium is Medium.INSTANCE
+                has_news |= volume not in self.volumes(voter.name)
+                self._volumes.setdefault(voter.name, set()).add(volume)
+        return has_news
 
     def open(self, described: Collection[str]) -> tuple[str, ...]:
         """Those to be asked about by name, as they are not among the described: one that has ended a while ago has lost
@@ -76,18 +92,23 @@ class Fates:
             disks = [disk["Ebs"] for disk in machine["BlockDeviceMappings"] if "Ebs" in disk]
             attached = {disk["VolumeId"] for disk in disks}
             volumes.update(attached)
+            self._doomed |= {disk["VolumeId"]: disk.get("DeleteOnTermination", True) for disk in disks}
             if state == "terminated":
                 self._ended.add(name)
             elif state not in _ENDING:
-                stays = any(not disk.get("DeleteOnTermination", True) for disk in disks)
+                self._doomed |= dict.fromkeys(volumes - attached, False)
+                stays = any(not self._doomed[volume] for volume in volumes)
                 self._media[name] = Medium.PERSISTENT if stays else Medium.INSTANCE
                 self._ended.discard(name)
                 self._deleted -= attached
                 self._lacking -= attached
+        self._known_since = dict.fromkeys(self._doomed, now) | self._known_since
 
-    def settle(self, asked: Collection[str], there: Collection[str]) -> None:
-        """Take in which of the volumes that were asked for exist. One is deleted that two answers in a row lack, as
-        one may be older than the volume. It is not asked for again, unless an instance that lives has it."""
-        lacking = {*asked} - {*there}
+    def settle(self, asked: Collection[str], there: Collection[str], now: float) -> None:
+        """Take in which of the volumes that were asked for at `now` exist. One is deleted that two answers in a row
+        lack, if it was doomed or cannot be too young for them. It is not asked for again, unless an instance that lives
+        has it."""
+        old = {volume for volume, since in self._known_since.items() if now - since >= FORGOTTEN}
+        lacking = {volume for volume in asked if volume not in there and (self._doomed[volume] or volume in old)}
         self._deleted |= lacking & self._lacking
         self._lacking = lacking

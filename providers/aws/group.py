@@ -152,7 +152,7 @@ class AutoScalingGroup:
         if (answer := self._memory.answer) is None:
             raise Unavailable("the group has not been asked yet")
         ours = (voter for voter in news.voters if voter.account == answer.group.identity)
-        if self._memory.fates.recall({voter.name: voter.attached for voter in ours}):
+        if self._memory.fates.recall(ours):
             self._memory.answer = replace(answer, until=0.0)
         match news.standing, answer.states[self.me]:
             case Standing.LEFT, _:
@@ -290,7 +290,7 @@ class AutoScalingGroup:
     async def _settled(self, ec2: Service, me: str) -> str:
         """Ask what is left of the volumes of those that have ended; gives why that cannot be known."""
         fates = self._memory.fates
-        mine = fates.volumes(me)
+        mine, now = fates.volumes(me), time.monotonic()
         asked = (*mine, *(volume for volumes in fates.kept.values() for volume in volumes))
         try:
             told = [
@@ -306,7 +306,7 @@ class AutoScalingGroup:
         }
         if not there.intersection(mine):  # who does not see mine does not see those of others
             return f"EC2 tells nothing of this instance's own volumes, {', '.join(mine)}"
-        fates.settle(asked, there)
+        fates.settle(asked, there, now)
         return ""
 
 

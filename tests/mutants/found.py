@@ -1836,6 +1836,14 @@ FOUND = (
         "tests/providers/test_aws_lifecycle.py::test_a_volume_that_a_stale_answer_lacks_is_not_deleted",
     ),
     mutant(
+        "found: answers that are older than a volume delete it",
+        "providers/aws/fates.py",
+        " and (self._doomed[volume] or volume in old)",
+        "",
+        "tests/providers/test_aws_lifecycle.py"
+        "::test_a_volume_that_may_outlive_its_instance_is_awaited_while_answers_may_be_older_than_it",
+    ),
+    mutant(
         "found: what gave nothing is held against other data",
         "eco/agent/look.py",
         "if self._held is not None:",

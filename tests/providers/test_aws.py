@@ -260,7 +260,10 @@ async def test_an_instance_that_ended_with_its_volumes_is_gone(scene: Scene) -> 
     assert names[2] not in {instance.name for instance in group.instances}
 
 
-async def test_an_instance_whose_volume_outlives_it_is_not_gone_before_that_is_deleted(scene: Scene) -> None:
+async def test_an_instance_whose_volume_outlives_it_is_not_gone_before_that_is_deleted(
+    scene: Scene, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("providers.aws.fates.FORGOTTEN", 0.0)  # the volume is an old one
     names = await scene.born()
     volume = await scene.keep(names[2])
     provider, _ = scene.on(names[0], EagerGroup)

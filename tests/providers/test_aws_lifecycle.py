@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
-from eco.core.model import News, Presence, Standing, Voter
+from eco.core.model import Medium, News, Presence, Standing, Voter
 from eco.errors import Refused, Unavailable
 from providers.aws.fates import FORGOTTEN, Fates
 from tests import aws
@@ -259,7 +259,7 @@ async def test_an_agent_that_starts_after_the_end_of_an_instance_knows_from_the_
     ours = f"{ACCOUNT}/{REGION}/{cloud.group.name}"
 
     def voter(name: str, account: str = ours) -> Voter:
-        return Voter(name, "", (), attached=(f"vol-{name[2:]}",), account=account)
+        return Voter(name, "", (), medium=Medium.INSTANCE, account=account, attached=(f"vol-{name[2:]}",))
 
     assert (await provider.look()).gone == (), "nobody has seen what volumes they had"
     await provider.hear(News(Standing.UNDER_WAY, (voter(lost, "another/account"),)))
@@ -291,21 +291,93 @@ async def test_nobody_is_gone_whose_volumes_cannot_be_asked_for(cloud: Cloud, in
     await group_when(provider, lambda group: group.gone == (lost,) and not group.partial, SOON)
 
 
-def machine(state: str = "running", volumes: str = "r") -> Mapping[str, Any]:
-    disks = [{"Ebs": {"VolumeId": name, "DeleteOnTermination": True}} for name in volumes]
+async def test_a_volume_that_answers_lag_behind_is_awaited_by_an_agent_that_has_only_the_records(
+    cloud: Cloud, inside: Inside
+) -> None:
+    provider = await inside.on(0)
+    ended, ours = cloud.group.now()[1].name, (await provider.look()).identity
+    cloud.group.terminate(ended)
+    await group_when(provider, lambda group: group.gone == (ended,), SOON)
+    late = await inside.on(0)
+
+    voter = Voter(ended, "", (), medium=Medium.PERSISTENT, account=ours, attached=("vol-young",))
+    await late.hear(News(Standing.UNDER_WAY, (voter,)))
+    groups = [await late.look() for _ in range(3)]
+
+    assert [(group.gone, group.kept) for group in groups] == [((), {ended: ("vol-young",)})] * 3
+
+
+def machine(state: str = "running", volumes: str = "r", spared: str = "") -> Mapping[str, Any]:
+    disks = [{"Ebs": {"VolumeId": name, "DeleteOnTermination": name not in spared}} for name in volumes]
     return {"State": {"Name": state}, "BlockDeviceMappings": disks}
+
+
+def recorded(name: str, volumes: str, medium: Medium = Medium.INSTANCE) -> Voter:
+    return Voter(name, "", (), medium=medium, attached=tuple(volumes))
+
+
+def after(*past: Mapping[str, Any] | Voter) -> Fates:
+    """What is known of an instance that was seen and recorded so, in this order, and has ended."""
+    fates = Fates()
+    for told in (*past, machine("terminated", volumes="")):
+        if isinstance(told, Voter):
+            fates.recall([told])
+        else:
+            fates.learn({"a": told}, 0)
+    return fates
+
+
+@pytest.mark.parametrize(
+    "past",
+    [
+        pytest.param([machine(volumes="dr", spared="d")], id="it was to stay"),
+        pytest.param([machine(volumes="dr"), machine("shutting-down", "d", spared="d")], id="spared at the last"),
+        pytest.param([machine(volumes="dr"), machine(volumes="r")], id="it was taken out"),
+        pytest.param([recorded("a", "dr", Medium.PERSISTENT)], id="the record says that one stays"),
+        pytest.param([machine(volumes="dr"), recorded("a", "dr", Medium.PERSISTENT)], id="the record knows better"),
+        pytest.param([machine(volumes="dr", spared="d"), recorded("a", "dr")], id="the record is behind"),
+        pytest.param([machine(volumes="r"), recorded("a", "dr")], id="it was seen without"),
+    ],
+)
+def test_a_volume_that_may_outlive_its_instance_is_awaited_while_answers_may_be_older_than_it(
+    past: list[Mapping[str, Any] | Voter],
+) -> None:
+    fates = after(*past)
+
+    for seconds in (1, 2, FORGOTTEN - 1, FORGOTTEN):
+        fates.settle({"d", "r"}, (), seconds)
+        assert fates.gone == ()
+
+    fates.settle({"d", "r"}, (), FORGOTTEN + 1)
+    assert fates.gone == ("a",)
+
+
+@pytest.mark.parametrize(
+    "past",
+    [[machine()], [recorded("a", "r")], [machine("pending", volumes=""), recorded("a", "r"), machine()]],
+    ids=["seen", "recorded", "seen before it had any"],
+)
+def test_volumes_that_end_with_their_instance_are_not_awaited(past: list[Mapping[str, Any] | Voter]) -> None:
+    fates = after(*past)
+    for seconds in (1, 2):
+        fates.settle({"r"}, (), seconds)
+    assert fates.gone == ("a",)
+
+
+def test_the_records_are_told_that_a_volume_which_was_taken_out_does_not_end_with_its_instance() -> None:
+    assert after(machine(volumes="dr"), machine(volumes="r")).medium("a") is Medium.PERSISTENT
 
 
 def test_what_ec2_has_forgotten_for_a_while_has_ended() -> None:
     fates = Fates()
-    fates.recall({"a": ["r"], "b": ["s"]})
+    fates.recall([recorded("a", "r"), recorded("b", "s")])
     for seconds in (0.0, FORGOTTEN - 1):
         fates.learn({"me": machine()}, seconds)
         assert (fates.kept, fates.open({"me"})) == ({}, ("a", "b"))
     fates.learn({"me": machine()}, FORGOTTEN)
     assert (fates.kept, fates.open({"me"})) == ({"a": ("r",), "b": ("s",)}, ())
     for _ in range(2):
-        fates.settle({"r", "s"}, {"s"})
+        fates.settle({"r", "s"}, {"s"}, FORGOTTEN)
     assert (fates.gone, fates.kept) == (("a",), {"b": ("s",)})
 
 
@@ -318,10 +390,10 @@ def test_an_instance_that_a_stale_answer_lacks_lives() -> None:
 
 def test_a_volume_that_a_stale_answer_lacks_is_not_deleted() -> None:
     fates = Fates()
-    fates.recall({"a": ["d"]})
+    fates.recall([recorded("a", "d")])
     fates.learn({"a": machine("terminated", volumes="")}, 0)
     for there in ((), {"d"}, ()):
-        fates.settle({"d"}, there)
+        fates.settle({"d"}, there, 0)
         assert (fates.gone, fates.kept) == ((), {"a": ("d",)})
 
 
@@ -329,50 +401,50 @@ def test_a_volume_that_a_stale_answer_lacks_is_not_deleted() -> None:
 def test_a_volume_that_stale_answers_have_lacked_exists_once_an_instance_that_lives_has_it(holder: str) -> None:
     """Its own instance, which EC2 knows again, or the next one."""
     fates = Fates()
-    fates.recall({"a": ["d"]})
+    fates.recall([recorded("a", "d")])
     for seconds in (0.0, FORGOTTEN):
         fates.learn({}, seconds)
     for _ in range(2):
-        fates.settle({"d"}, ())
+        fates.settle({"d"}, (), FORGOTTEN)
 
     fates.learn({holder: machine(volumes="d")}, FORGOTTEN + 2)
     fates.learn({"a": machine("terminated", volumes="")}, FORGOTTEN + 3)
 
     assert (fates.gone, fates.kept) == ((), {"a": ("d",)})
-    fates.settle({"d"}, ())
+    fates.settle({"d"}, (), FORGOTTEN + 3)
     assert fates.gone == (), "one answer may be stale"
 
 
 def test_a_volume_that_was_taken_out_before_this_agent_began_is_known_from_the_records() -> None:
     fates = Fates()
     fates.learn({"a": machine(volumes="r")}, 0)
-    assert fates.recall({"a": ["d", "r"]})
+    assert fates.recall([recorded("a", "dr")])
     fates.learn({"a": machine("terminated", volumes="")}, 1)
     for _ in range(2):
-        fates.settle({"d", "r"}, {"d"})
+        fates.settle({"d", "r"}, {"d"}, 1)
     assert (fates.gone, fates.kept) == ((), {"a": ("d",)})
-    assert not fates.recall({"a": ["d", "r"]}), "it is no news"
+    assert not fates.recall([recorded("a", "dr")]), "it is no news"
     for _ in range(2):
-        fates.settle({"d"}, ())
+        fates.settle({"d"}, (), FORGOTTEN + 1)
     assert fates.gone == ("a",)
 
 
 def test_a_volume_that_was_heard_of_after_the_question_is_not_taken_for_deleted() -> None:
     fates = Fates()
-    fates.recall({"a": ["r"]})
+    fates.recall([recorded("a", "r")])
     fates.learn({"a": machine("terminated", volumes="")}, 0)
     asked = fates.kept["a"]
-    fates.recall({"a": ["d"]})
+    fates.recall([recorded("a", "d")])
     for _ in range(2):
-        fates.settle(asked, ())
+        fates.settle(asked, (), 0)
     assert (fates.gone, fates.kept) == ((), {"a": ("d",)})
 
 
 def test_an_instance_of_whose_volumes_nothing_is_known_is_not_gone() -> None:
     fates = Fates()
-    fates.recall({"a": []})
+    fates.recall([recorded("a", "")])
     fates.learn({"a": machine("terminated", volumes="")}, 0)
-    fates.settle((), ())
+    fates.settle((), (), 0)
     assert fates.gone == ()
 
 
