@@ -80,6 +80,8 @@ class _Memory:
     goes: bool = False
     """The metadata service has said so: it knows before the APIs, and without them."""
     fates: Fates = field(default_factory=Fates)
+    has_records: bool = False
+    """Until then nobody is said to be gone: they may name a volume that was taken out before this agent began."""
 
 
 class AutoScalingGroup:
@@ -151,8 +153,10 @@ class AutoScalingGroup:
         """As `eco.ports.Provider.hear`."""
         if (answer := self._memory.answer) is None:
             raise Unavailable("the group has not been asked yet")
-        ours = (voter for voter in news.voters if voter.account == answer.group.identity)
-        if self._memory.fates.recall(ours):
+        fates = self._memory.fates
+        self._memory.has_records |= news.voters != ()
+        has_news = fates.recall(voter for voter in news.voters if voter.account == answer.group.identity)
+        if has_news or (news.voters and fates.gone != answer.group.gone):
             self._memory.answer = replace(answer, until=0.0)
         match news.standing, answer.states[self.me]:
             case Standing.LEFT, _:
@@ -239,7 +243,7 @@ class AutoScalingGroup:
             # The group may want more for a while than it says: a refresh launches first, and ends an instance once
             # the new one is in service, which is when its node votes.
             desired=max(int(group["DesiredCapacity"]), sum(i.presence is Presence.PRESENT for i in instances)),
-            gone=fates.gone,
+            gone=fates.gone if self._memory.has_records else (),
             identity=f"{me.account}/{me.region}/{self._memory.group}",
             medium=fates.medium(me.instance) or Medium.PERSISTENT,
             partial=partial,

@@ -1836,6 +1836,13 @@ FOUND = (
         "tests/providers/test_aws_lifecycle.py::test_a_volume_that_a_stale_answer_lacks_is_not_deleted",
     ),
     mutant(
+        "found: an instance is gone before the records are heard",
+        "providers/aws/group.py",
+        " if self._memory.has_records else ()",
+        "",
+        "tests/providers/test_aws_lifecycle.py::test_nobody_is_gone_before_the_records_are_heard",
+    ),
+    mutant(
         "found: answers that are older than a volume delete it",
         "providers/aws/fates.py",
         " and (self._doomed[volume] or volume in old)",

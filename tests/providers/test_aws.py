@@ -249,10 +249,20 @@ async def test_what_a_state_of_the_lifecycle_means(scene: Scene, state: str, pre
     assert [i.presence for i in (await provider.look()).instances] == [Presence.PRESENT, Presence.PRESENT, presence]
 
 
+async def on_record(provider: AutoScalingGroup) -> News:
+    """What is heard of a cluster whose voters are the instances, as they are now."""
+    group = await provider.look()
+    voters = (
+        Voter(i.name, "", (), medium=i.medium or group.medium, account=group.identity, attached=i.attached)
+        for i in group.instances
+    )
+    return News(Standing.UNDER_WAY, tuple(voters))
+
+
 async def test_an_instance_that_ended_with_its_volumes_is_gone(scene: Scene) -> None:
     names = await scene.born()
     provider, _ = scene.on(names[0], EagerGroup)
-    await provider.look()
+    await provider.hear(await on_record(provider))
     await scene.end(names[2])
     assert (await provider.look()).gone == (), "one answer may be stale"
     group = await provider.look()
@@ -268,6 +278,7 @@ async def test_an_instance_whose_volume_outlives_it_is_not_gone_before_that_is_d
     volume = await scene.keep(names[2])
     provider, _ = scene.on(names[0], EagerGroup)
     assert [i.medium for i in (await provider.look()).instances] == [*[Medium.INSTANCE] * 2, Medium.PERSISTENT]
+    await provider.hear(await on_record(provider))
     await scene.end(names[2])
     group = await provider.look()
     assert (group.gone, group.kept) == ((), {names[2]: (volume,)})
@@ -281,11 +292,11 @@ async def test_an_instance_whose_volume_was_taken_out_before_its_end_is_not_gone
     """Whatever was to become of it then: who detaches a volume wants to keep it."""
     names = await scene.born()
     provider, _ = scene.on(names[0], EagerGroup)
-    await provider.look()
+    await provider.hear(await on_record(provider))
     await scene.detach(names[2])
     await provider.look()
     await scene.end(names[2])
-    assert (await provider.look()).gone == ()
+    assert [(await provider.look()).gone for _ in range(2)] == [(), ()]
 
 
 @pytest.mark.parametrize("has_ended", [False, True])

@@ -14,7 +14,7 @@ from providers.aws.fates import FORGOTTEN, Fates
 from tests import aws
 from tests.cloud.group import MAINTENANCE, SPOT, Nothing, PlayedGroup
 from tests.cloud.wire import ACCOUNT, REGION, ROLE, Cloud
-from tests.providers.test_aws import EagerGroup, Scene, scene, server
+from tests.providers.test_aws import EagerGroup, Scene, on_record, scene, server
 from tests.support import group_when, wait_until
 
 if TYPE_CHECKING:
@@ -282,6 +282,7 @@ async def test_a_cluster_that_had_more_voters_than_a_filter_takes_is_still_seen(
 
 async def test_nobody_is_gone_whose_volumes_cannot_be_asked_for(cloud: Cloud, inside: Inside) -> None:
     provider = await inside.on(0)
+    await provider.hear(await on_record(provider))
     lost = cloud.group.now()[1].name
     cloud.denied = "DescribeVolumes"
     cloud.group.terminate(lost)
@@ -295,6 +296,7 @@ async def test_a_volume_that_answers_lag_behind_is_awaited_by_an_agent_that_has_
     cloud: Cloud, inside: Inside
 ) -> None:
     provider = await inside.on(0)
+    await provider.hear(await on_record(provider))
     ended, ours = cloud.group.now()[1].name, (await provider.look()).identity
     cloud.group.terminate(ended)
     await group_when(provider, lambda group: group.gone == (ended,), SOON)
@@ -305,6 +307,21 @@ async def test_a_volume_that_answers_lag_behind_is_awaited_by_an_agent_that_has_
     groups = [await late.look() for _ in range(3)]
 
     assert [(group.gone, group.kept) for group in groups] == [((), {ended: ("vol-young",)})] * 3
+
+
+async def test_nobody_is_gone_before_the_records_are_heard(cloud: Cloud, inside: Inside) -> None:
+    """They may name a volume that was taken out before this agent began, and are read before it is told of them."""
+    provider, informed = await inside.on(0), await inside.on(2)
+    ended, news = cloud.group.now()[1].name, await on_record(informed)
+    await informed.hear(news)
+    await provider.hear(UNDER_WAY)
+
+    cloud.group.terminate(ended)
+    await group_when(informed, lambda group: group.gone == (ended,), SOON)
+
+    assert [(await provider.look()).gone for _ in range(3)] == [()] * 3
+    await provider.hear(news)
+    assert (await provider.look()).gone == (ended,)
 
 
 def machine(state: str = "running", volumes: str = "r", spared: str = "") -> Mapping[str, Any]:
