@@ -13,6 +13,7 @@ from eco.registry import Registry
 from eco.testing import Place, SharedStoreConformance
 from providers.kube_api import Api
 from snapshot.kubernetes import ConfigMaps
+from tests.snapshot.every_record import check_every_record
 from tests.snapshot.small_objects import SmallObjects
 
 if TYPE_CHECKING:
@@ -48,6 +49,11 @@ async def test_a_member_changes_no_configmap_but_the_sign_of_life(site: Site, cl
         await store.replace(charter, b"2")
     with pytest.raises(Refused, match="cannot delete"):
         await store.delete(charter)
+
+
+async def test_a_member_may_write_and_read_every_kind_of_record(site: Site) -> None:
+    site.install()
+    await check_every_record(ConfigMaps(Api(site.plane.url, site.accounts), "eco"))
 
 
 async def test_a_member_may_try_whether_the_store_takes_writes(site: Site) -> None:

@@ -15,6 +15,7 @@ from eco.tls.authority import Authority
 from snapshot.kubernetes import ConfigMaps
 from tests.providers import played_api
 from tests.providers.played_api import PlayedServer
+from tests.snapshot.every_record import check_every_record
 from tests.snapshot.small_objects import SmallObjects
 
 if TYPE_CHECKING:
@@ -38,6 +39,9 @@ class TestConfigMaps(SmallObjects, StoreConformance):  # type: ignore[misc]  # s
         server = PlayedServer(account / "ca.crt", account / "key")
         with server:
             yield Place(ConfigMaps, {"server": server.url, "account": str(account)}, Path("/"))
+
+    async def test_every_kind_of_record_is_kept(self, place: Place) -> None:
+        await check_every_record(place.open())
 
     async def test_no_place_for_records_is_no_empty_one(self, place: Place, monkeypatch: pytest.MonkeyPatch) -> None:
         """Else each node would read that nothing was ever founded, and be told that its own charter was."""
