@@ -103,5 +103,6 @@ def _recorded(view: View, memory: Memory) -> tuple[Voter, ...]:
     """Everybody whose data may still count, the newest record of each, sorted."""
     past = view.registry.past if view.registry else {}
     earlier = [*(voter for _, voter in view.former_since(0)), *(voter for n in sorted(past) for voter in past[n])]
-    voters = [*earlier, *last_learners(view, memory.cautions.last_learners), *view.recorded.values()]
+    learners = last_learners(view, memory.cautions.last_learners) if view.charter else ()  # alone they are no records
+    voters = [*earlier, *learners, *view.recorded.values()]
     return tuple(sorted({voter.name: voter for voter in voters}.values(), key=lambda voter: voter.name))

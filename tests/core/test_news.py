@@ -188,3 +188,10 @@ def test_a_provider_hears_of_learners_and_former_voters_too() -> None:
     told = news(View(replace(o, registry=Known(registry))), Memory())
 
     assert [each.name for each in told.voters] == [*"abcd"]
+
+
+def test_a_learner_that_is_only_remembered_does_not_pass_for_the_records() -> None:
+    """A provider that has heard of anybody calls instances gone by what it has heard."""
+    o = scene(bare(), {"b": replace(says("b", Holding.EMPTY), last_learners=(voter("d"),))}, registry=Unknown("away"))
+
+    assert news(View(o), Memory()).voters == ()
