@@ -298,7 +298,7 @@ def _whereabouts(view: View, name: str) -> str:
     if view.group.partial:
         return f" (it is awaited while the provider knows less than it could: {view.group.partial})"
     if volumes := view.group.kept.get(name):
-        either = "attach that to an instance of the group before you give the order, or delete it"
+        either = "attach that to an instance of the group as its data directory, or delete it"
         return f" ({name} has ended without its {listed([*volumes])}: {either})"
     return f" ({name} is not listed, and not said to be gone)"
 

@@ -65,7 +65,16 @@ def is_left_out(view: View, member: Voter) -> bool:
     if view.group is None or view.presence(member.name) is not None or view.orders:
         return False
     will_tell = view.group.partial != "" or member.attached != ()
-    return will_tell and view.evidence(member) is Evidence.UNKNOWN and not view.deleted(member)
+    unknown = view.evidence(member) is Evidence.UNKNOWN and not _has_moved(view, member)
+    return will_tell and unknown and not view.deleted(member)
+
+
+def _has_moved(view: View, member: Voter) -> bool:
+    """Whether another instance has been given a volume of its own, and tells of its data. A copy may be older."""
+    told = {name: (r.holding, r.member_id) for name, r in view.reports.items()}
+    told[view.o.me] = view.holding, view.disk.member_id if view.disk is not None else ""
+    holders = (name for name, (holding, whose) in told.items() if holding.is_something and whose == member.member_id)
+    return any(volume in member.attached for name in holders for volume in view.attached_to(name))
 
 
 def _dataless(view: View) -> set[str]:

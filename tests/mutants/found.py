@@ -3442,6 +3442,13 @@ FOUND = (
         "tests/sim/test_unlisted_disks.py::test_a_volume_that_outlives_its_instance_is_gone_on_from_on_another[removed]",
     ),
     mutant(
+        "found: a copy of a learner's data passes for its volume",
+        "eco/core/outsiders.py",
+        "volume in member.attached for name",
+        "True for name",
+        "tests/sim/test_unlisted_disks.py::test_a_copy_of_its_data_on_another_volume_does_not_end_the_wait",
+    ),
+    mutant(
         "found: the seconds of a loss are those between two clocks",
         "eco/core/reseeding.py",
         "max(counted, seen - taken)",

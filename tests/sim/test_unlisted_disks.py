@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import TYPE_CHECKING
 
 import pytest
@@ -84,11 +85,22 @@ def test_a_volume_that_outlives_its_instance_is_gone_on_from_on_another(role: st
 
         stage.provider.desired = 2
         stage.add("o", stage.away.pop(last.volume.id)).start_agent()
-        await stage.for_seconds(60)
-        await recover(stage, "n")
 
         await kept(stage, last.volume)
         await stage.until(healthy("no"), WELL, "well")
+
+    told("abc", story, loses=True)
+
+
+def test_a_copy_of_its_data_on_another_volume_does_not_end_the_wait() -> None:
+    async def story(stage: Stage) -> None:
+        last = await left_alone(stage, "learner")
+        stage.take_away(last.name, gone=False, kept=True)
+
+        stage.provider.desired = 2
+        stage.add("o", replace(stage.away[last.volume.id], id="copy")).start_agent()
+
+        await awaited(stage, last.name, "not said to be gone")
 
     told("abc", story, loses=True)
 
