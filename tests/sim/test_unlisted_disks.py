@@ -7,10 +7,11 @@ from typing import TYPE_CHECKING
 
 import pytest
 
+from eco.core.view import View
 from eco.sim.stage import healthy
 from tests.sim.stories import AVAILABLE, LONG, WELL, founded, generations, lasting_learner, leave_only, told
 from tests.sim.test_removed_members import kept, removed
-from tests.sim.test_restored_stores import recover
+from tests.sim.test_restored_stores import looked, recover
 
 if TYPE_CHECKING:
     from eco.sim.machine import Machine
@@ -101,6 +102,19 @@ def test_a_copy_of_its_data_on_another_volume_does_not_end_the_wait() -> None:
         stage.add("o", replace(stage.away[last.volume.id], id="copy")).start_agent()
 
         await awaited(stage, last.name, "not said to be gone")
+
+    told("abc", story, loses=True)
+
+
+def test_a_learner_that_joined_while_the_provider_knew_less_has_its_volumes_on_record() -> None:
+    async def story(stage: Stage) -> None:
+        stage.provider.partial = "the volumes cannot be asked for"
+        last = await left_alone(stage, "learner")
+        stage.provider.partial = ""
+        stage.take_away(last.name, gone=False, kept=True)
+
+        await awaited(stage, last.name, "not said to be gone")
+        assert stage.provider.identity in {each.account for each in View(await looked(stage, "n")).admitted}
 
     told("abc", story, loses=True)
 
