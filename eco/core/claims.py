@@ -21,6 +21,7 @@ from eco.core.outsiders import (
     is_witness,
     last_learners,
     late_learners,
+    left_out_learners,
     off_their_volumes,
     strangers,
     unmounted,
@@ -246,7 +247,7 @@ def _unheard(view: View, memory: Memory, policy: Policy) -> str:
     silent, waited = strangers(view), leaderless(view, memory)
     known = last_learners(view, memory.cautions.last_learners)
     unheard = {*silent, *_leavers(view)} - (view.inspected - off_their_volumes(view, known))
-    unheard |= {v.name for v in known if is_left_out(view, v)}
+    unheard |= left_out_learners(view, memory.cautions.last_learners)
     learners = sorted({v.name for v in known} & unheard)
     if learners and _may_gain(view, memory, policy):
         order = f"--lost {learners[0]}" if learners[0] in silent else "--yes"

@@ -59,6 +59,11 @@ def late_learners(view: View, remembered: Collection[Voter] = ()) -> set[str]:
     return off_their_volumes(view, last_learners(view, remembered)) & _dataless(view)
 
 
+def left_out_learners(view: View, remembered: Collection[Voter] = ()) -> set[str]:
+    """The instances of learners that are not listed, and whose disks may still be there."""
+    return {v.name for v in last_learners(view, remembered) if is_left_out(view, v)}
+
+
 def is_left_out(view: View, member: Voter) -> bool:
     """Whether its instance is not listed, and the provider has yet to tell what became of its disk: it knows less than
     it could, or follows the volumes that the record names. No order can name such a one: any gives it up."""

@@ -3429,9 +3429,9 @@ FOUND = (
     ),
     mutant(
         "found: a learner that is not listed is not awaited",
-        "eco/core/claims.py",
-        "for v in known if is_left_out(view, v)",
-        "for v in known if False",
+        "eco/core/outsiders.py",
+        "if is_left_out(view, v)}",
+        "if False}",
         "tests/sim/test_unlisted_disks.py::test_it_is_awaited_while_the_provider_knows_less_than_it_could[learner]",
     ),
     mutant(

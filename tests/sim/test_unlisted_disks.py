@@ -120,6 +120,21 @@ def test_a_learner_that_joined_while_the_provider_knew_less_has_its_volumes_on_r
 
 
 @ROLES
+def test_where_no_snapshot_is_left_it_is_named_before_an_empty_cluster_is_offered(role: str) -> None:
+    async def story(stage: Stage) -> None:
+        last = await left_alone(stage, role)
+        stage.take_away(last.name, gone=False, kept=True)
+        for key in [key for key in stage.store.objects if "snapshots/" in key]:
+            del stage.store.objects[key]
+
+        await stage.for_seconds(LONG)
+
+        assert f"the disk of {last.name}, which was a member, may still hold data" in stage.scene()
+
+    told("abc", story, loses=True)
+
+
+@ROLES
 @pytest.mark.parametrize("end", ["gone", "order"])
 def test_the_wait_ends(role: str, end: str) -> None:
     async def story(stage: Stage) -> None:
