@@ -301,7 +301,7 @@ def _whereabouts(view: View, name: str) -> str:
     if volumes := view.group.kept.get(name):
         either = "attach that to an instance of the group as its data directory, or delete it"
         return f" ({name} has ended without its {listed([*volumes])}: {either})"
-    return f" ({name} is not listed, and not said to be gone)"
+    return f" ({name} is not listed, and not said to be gone: if it lives, bring it back into the group)"
 
 
 def removed_since(view: View, generation: int) -> list[str]:

@@ -51,7 +51,7 @@ def test_it_is_awaited_while_its_instance_is_detached(role: str) -> None:
     async def story(stage: Stage) -> None:
         last = await left_alone(stage, role)
         last.listed = False
-        await awaited(stage, last.name, "not listed, and not said to be gone")
+        await awaited(stage, last.name, "not listed, and not said to be gone: if it lives, bring it back")
 
         last.list_again()
         last.power_on()
