@@ -216,7 +216,7 @@ class Beat(Struct, frozen=True):
     certificate, 0 for none: what the store loses of `tls/` was there. `at` is the time on its wall clock,
     `group` what its provider calls its group, "" where that is not known. `served` are seconds that each sign of life
     hands on to the next, and that no wall clock touches: between two, the cluster has served for no longer than these
-    differ.
+    differ, unless it did so while no agent could give one.
     """
 
     counter: int
