@@ -383,7 +383,7 @@ class Backups:
             try:
                 async with asyncio.timeout(patience) as self._limit:
                     stream = self.world.api.snapshot(self._urls(view))
-                    snapshot = await self._store(view, stream, status.version, status.db_size)
+                    snapshot = await self._store(view, stream, status.version, status.db_size, status.applied_index)
             except TimeoutError:
                 why = f"it was not done within {patience:.0f} s" if self._view() else "this node is to end"
                 raise Unavailable(f"a snapshot is given up: {why}") from None
@@ -411,13 +411,14 @@ class Backups:
             self.world.care.note(saving=False)
             self.changed()
 
-    async def _store(
-        self, view: View, stream: AsyncGenerator[bytes], version: str, size: int, unsure: int = 0
+    async def _store(  # noqa: PLR0913 - a manifest has that many sources
+        self, view: View, stream: AsyncGenerator[bytes], version: str, size: int, applied: int, *, unsure: int = 0
     ) -> Snapshot:
         if view.disk is None:
             raise Bug("a snapshot of what was not seen")
         stamp, seen = view.disk.stamp, view.mine
         members = [view.name_of(m) for m in seen.members] if seen else [v.name for v in (view.voter_sets or [()])[-1]]
+        abreast = view.serving or applied >= view.beaten(view.generation)  # else it lacks what came before that sign
         return await self.world.archive.save(
             stream,
             generation=view.generation,
@@ -428,7 +429,7 @@ class Backups:
             members=tuple(sorted(members)),
             voters=_voters(view) if view.serving else (),
             unsure=unsure,
-            served=view.registry.alive.served if view.registry else None,
+            served=view.registry.alive.served if view.registry and abreast else None,
             progress=lambda came: self._progress(came, size),
         )
 
@@ -557,7 +558,8 @@ class Backups:
         log.info("Taking the final snapshot.", extra={"event": "snapshot.begins"})
         async with self._under_way() as seconds:
             version = view.mine.mine.version if view.mine else str(self.world.binaries.version)
-            snapshot = await self._store(view, streamed(left.path), version, left.size, head.consistent_index - applied)
+            unsure = head.consistent_index - applied
+            snapshot = await self._store(view, streamed(left.path), version, left.size, applied, unsure=unsure)
         self._taken += 1
         return _told(snapshot, seconds())
 

@@ -329,7 +329,8 @@ class Snapshot(Struct, frozen=True):
     `members` are names, for people; `voters` are those who voted before it was taken, none where its member did not
     serve: then its data may be much older than `taken_at`. `removed`: the members whose removal it holds.
     The last `unsure` entries of a final snapshot were in a log, and not known to be committed. `authentication` is on
-    in it. `served` is that of the sign of life which its taker had last read before, None where it had read none.
+    in it. `served` is that of the sign of life which its taker had last read before; None where it had read none, or
+    lacked entries that this told of.
     """
 
     key: str

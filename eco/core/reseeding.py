@@ -434,7 +434,7 @@ def _beaten(view: View, restored: Restored) -> int:
 
 def age(view: View, source: Snapshot) -> float | None:
     """Seconds between the snapshot and the last moment at which its cluster may have served. None where no time tells:
-    nor does that of one which lacks entries, and was taken afterwards, or of a member that did not serve.
+    nor does that of one which lacked entries when it was taken.
 
     The two times may be those of two clocks, so what the signs of life have counted in between is the least that is
     told. The clocks still count where they tell more: the count begins anew when a sign of life is lost.
@@ -449,8 +449,7 @@ def age(view: View, source: Snapshot) -> float | None:
     if view.beaten(source.generation) <= sure:
         return max(0.0, seen - taken) + UNHEARD
     counted = beat.served - source.served if source.served is not None else 0
-    lagged = taken > seen or not source.voters
-    return None if lagged or counted <= 0 else max(counted, seen - taken) + UNHEARD
+    return None if counted <= 0 else max(counted, seen - taken) + UNHEARD
 
 
 def chartered(view: View) -> Step | None:

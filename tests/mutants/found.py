@@ -1256,8 +1256,8 @@ FOUND = (
     ),
     mutant(
         "found: the time of a straggler's final snapshot is believed",
-        "eco/core/reseeding.py",
-        " or not source.voters",
+        "eco/agent/backup.py",
+        " and abreast",
         "",
         "tests/sim/test_final_snapshots.py::test_that_of_a_member_which_was_long_cut_off_tells_no_seconds_of_loss",
     ),

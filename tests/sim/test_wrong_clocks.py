@@ -42,3 +42,31 @@ def test_no_fewer_seconds_are_told_than_were_lost_and_not_many_more(wrong: str) 
         assert lost <= loss.seconds <= lost + (150 if wrong == "the next leader" else 90)
 
     told("abc", story, snapshots_every=1200, loses=True)
+
+
+def test_they_are_told_of_a_final_snapshot_after_which_the_cluster_has_served_again() -> None:
+    """For less than the minute after which the next one is due."""
+
+    async def story(stage: Stage) -> None:
+        await stage.for_seconds(60)
+        for machine in stage.machines.values():
+            machine.supervised = False
+            machine.stop_agent()
+        await stage.until(lambda _: all(m.agent is None for m in stage.machines.values()), WELL, "stopped")
+        started = stage.loop.time()
+        for machine in stage.machines.values():
+            machine.supervised = True
+            machine.start_agent()
+        await stage.for_seconds(40)
+
+        lost = stage.loop.time() - started
+        wipe_all(stage)
+        await stage.until(founded(2), WELL, "recovered")
+
+        charter = stage.judge.charters[2]
+        assert charter.loss is not None
+        assert not stage.snapshots[charter.source].voters, "it is the final one"
+        assert charter.loss.seconds is not None
+        assert lost <= charter.loss.seconds <= lost + 180
+
+    told("abc", story, snapshots_every=1200, loses=True)
