@@ -393,7 +393,8 @@ def _charters(o: Observation) -> tuple[Charter, ...]:
 
 def lost(o: Observation) -> Loss | None:
     """What the newest founding may have lost; or one of the hour before it, which nobody may have noticed yet, where
-    that loss begins earlier. Its sentence names every loss since, as a later one may be the greater."""
+    that loss begins earlier. Its sentence names every loss since, and its seconds add theirs: a later one may be the
+    greater."""
     last = newest(o)
     if last is None:
         return None
@@ -405,7 +406,9 @@ def lost(o: Observation) -> Loss | None:
         return last.loss
     now = f"{last.loss.says}; and" if last.loss is not None else "nothing now, but"
     between = "".join(_briefly(each, loss) for each, loss in losses.items() if number < each < last.number)
-    return replace(losses[number], says=f"{now} shortly before, {between}by generation {number}: {losses[number].says}")
+    says = f"{now} shortly before, {between}by generation {number}: {losses[number].says}"
+    seconds = [loss.seconds for each, loss in losses.items() if each >= number and loss.seconds is not None]
+    return replace(losses[number], says=says, seconds=sum(seconds) if seconds else None)
 
 
 def _briefly(number: int, loss: Loss) -> str:

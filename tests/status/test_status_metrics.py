@@ -101,6 +101,7 @@ def test_a_loss_between_the_earliest_and_the_newest_founding_is_told_too() -> No
         "nothing now, but shortly before, by generation 5: writes after revision 29; "
         "by generation 4: writes after revision 19, up to 1800 s of them; by generation 3: a little"
     )
+    assert (told.revision, told.seconds) == (9, 1805.0)
 
 
 def test_the_lost_window_is_measured_as_far_as_anybody_can_tell() -> None:
