@@ -219,9 +219,9 @@ def _out_of_reach(view: View) -> str:
 
 def frozen_view(o: Observation, *, resumed: bool = True) -> View:
     """The look as it would be with every survivor frozen for the next number, and its etcd stopped by its agent. One
-    that is paused does neither until it is `resumed`."""
+    that is paused does neither until it is `resumed`, and one with another cluster's data never does."""
     view = View(o)
-    idle = {name for name, r in view.reports.items() if r.paused and not resumed}
+    idle = {name for name, r in view.reports.items() if (r.paused and not resumed) or view.is_alien(r)}
     peers = {name: sight if name in idle else _as_if_frozen(sight, view.next_number) for name, sight in o.peers.items()}
     stopped = {name for name, r in view.reports.items() if r.holding is Holding.RUNNING and r.situation} - idle
     return View(replace(o, peers=peers, probes={**o.probes, **dict.fromkeys(stopped, Known(False))}))

@@ -849,6 +849,18 @@ def test_no_charter_is_promised_back_by_a_node_that_refuses_its_data() -> None:
     assert refusal.endswith("the data directory belongs to cluster old, this is k")
 
 
+def test_nodes_that_run_on_another_clusters_data_are_in_the_way() -> None:
+    """An empty cluster was born on them while the store was away, and the store is back."""
+    theirs = {"situation": "ALIEN", "holding": Holding.RUNNING, "registry_id": "other", "cluster_id": "c9"}
+    aliens = {name: report(name, **theirs, incarnation="new", newest=2) for name in NAMES}
+    o = look((replace(SNAPSHOT, generation=2),), (), **aliens)
+    assert isinstance(o.registry, Known)
+    registry = replace(o.registry.value, charters=(CHARTER, replace(CHARTER, number=2, cluster_id="c2")))
+    o = replace(o, registry=Known(registry), probes=dict.fromkeys(NAMES, Known(True)))
+
+    assert "a (ALIEN" in prospect(o, Policy()).obstacle
+
+
 def test_an_order_for_a_snapshot_that_is_gone_is_not_mended_by_an_empty_cluster() -> None:
     o = look((SNAPSHOT,), gone=NAMES)
     assert isinstance(o.registry, Known)
