@@ -365,6 +365,8 @@ def test_it_is_awaited_where_the_only_roster_that_names_it_is_rotten(presence: P
         await stage.until(founded(2), WELL, "recovered from a", every=INSTANT)
 
         stage.store.objects[min(k for k in stage.store.objects if "rosters/" in k and "confirmed" not in k)] = b"{"
+        for key in [key for key in stage.store.objects if "learners/" in key]:  # that of its join would name it, too
+            del stage.store.objects[key]
         wipe(a)
         wipe(b)
         stage.later(300, d.power_on)
