@@ -117,6 +117,19 @@ def wipe_all(stage: Stage) -> None:
         wipe(machine)
 
 
+def stop_all(stage: Stage) -> None:
+    """Every agent is told to stop, and nobody starts it again."""
+    for machine in stage.machines.values():
+        machine.supervised = False
+        machine.stop_agent()
+
+
+def start_all(stage: Stage) -> None:
+    for machine in stage.machines.values():
+        machine.supervised = True
+        machine.start_agent()
+
+
 def ask_to_leave(machine: Machine) -> None:
     """`eco leave`; nobody starts its agent again."""
     machine.supervised, agent = False, machine.agent

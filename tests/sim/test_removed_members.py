@@ -24,6 +24,8 @@ from tests.sim.stories import (
     mount_late,
     order,
     serving,
+    start_all,
+    stop_all,
     told,
     wipe,
 )
@@ -187,13 +189,9 @@ def test_a_final_snapshot_of_before_does_not_end_the_wait() -> None:
 
     async def story(stage: Stage) -> None:
         await stage.for_seconds(20)
-        for machine in stage.machines.values():
-            machine.supervised = False
-            machine.stop_agent()
+        stop_all(stage)
         await stage.for_seconds(100)
-        for machine in stage.machines.values():
-            machine.supervised = True
-            machine.start_agent()
+        start_all(stage)
         await stage.until(healthy("abc"), WELL, "back")
 
         leaves = await scaled_in(stage)

@@ -9,7 +9,7 @@ import pytest
 
 from eco.core.view import View
 from eco.sim.stage import healthy
-from tests.sim.stories import AVAILABLE, LONG, WELL, founded, generations, lasting_learner, leave_only, told
+from tests.sim.stories import AVAILABLE, LONG, WELL, destroy, founded, generations, lasting_learner, leave_only, told
 from tests.sim.test_removed_members import kept, removed
 from tests.sim.test_restored_stores import looked, recover
 
@@ -31,8 +31,7 @@ async def left_alone(stage: Stage, role: str, *, attaches: bool = True) -> Machi
         stage.store.recover()
     else:
         last = await removed(stage)
-        for name in "ab":
-            stage.take_away(name, gone=True)
+        destroy(stage, "ab")
     last.lose_power()
     stage.provider.desired = 1
     stage.add("n").start_agent()

@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from tests.sim.stories import WELL, followers, founded, leader, told, wipe_all
+from tests.sim.stories import WELL, followers, founded, leader, start_all, stop_all, told, wipe_all
 
 if TYPE_CHECKING:
     from eco.sim.stage import Stage
@@ -49,14 +49,10 @@ def test_they_are_told_of_a_final_snapshot_after_which_the_cluster_has_served_ag
 
     async def story(stage: Stage) -> None:
         await stage.for_seconds(60)
-        for machine in stage.machines.values():
-            machine.supervised = False
-            machine.stop_agent()
+        stop_all(stage)
         await stage.until(lambda _: all(m.agent is None for m in stage.machines.values()), WELL, "stopped")
         started = stage.loop.time()
-        for machine in stage.machines.values():
-            machine.supervised = True
-            machine.start_agent()
+        start_all(stage)
         await stage.for_seconds(40)
 
         lost = stage.loop.time() - started
