@@ -267,9 +267,10 @@ eco:
     #
     # file: a directory that every node mounts (NFS, EFS, CephFS; it must support hard links). A
     # directory of one machine is found out and refused. Its files are their owner's alone: eco's user
-    # needs the same uid on every machine, also on one that is built anew.
+    # needs the same uid on every machine, also on one that is built anew. Make the directory yourself,
+    # below the mount point: eco never does, and so takes no share that is away for an empty store.
     provider: file
-    dir: /mnt/eco
+    dir: /mnt/shared/eco
 
     # kubernetes: ConfigMaps in the pod's namespace, for the records alone, and a Secret for what is
     # secret of them. It is no place for backups, so set interval: 0 with it. prefix: what their names

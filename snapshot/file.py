@@ -2,7 +2,7 @@
 
     snapshot:
       provider: file
-      dir: /mnt/eco          # NFS, EFS, CephFS …; a local directory for one node or a test
+      dir: /mnt/shared/eco   # on NFS, EFS, CephFS …; a local directory for one node or a test
 
 **Create-if-absent is link(2).** The bytes go to a file of their own in `<dir>/.tmp/`, are fsynced,
 and get their final name by a hard link, which exactly one of many can make. Whoever sees the name
@@ -15,10 +15,10 @@ name is ours is then asked of the inode.
 **A file system may hang** as long as its server does. So every call runs in one of a few threads (`eco.lanes`) and
 has a deadline; while all of them hang, calls are `Unavailable`.
 
-**A directory that was there and is gone** is a mount that went away, or somebody's mistake; so is one that is reached
-through fewer file systems than before: the share was mounted on it. It is not used, and none is made: that would be an
-empty store of this node alone. Calls are `Unavailable` until it is back, the one under way, too.
-An agent that starts before its share has no such memory, and goes by `/etc/fstab`.
+**The directory is never made** (decision 62). One that is missing is a share that is not mounted, or somebody's
+mistake; so is one that is reached through fewer file systems than before: the share was mounted on it. Either would
+pass for an empty store. Calls are `Unavailable` until it is there, the one under way, too. An agent that starts on a
+bare mount point has no such memory, and goes by `/etc/fstab`.
 
 What one node wrote, another may see only after the attribute cache of its mount has aged (`actimeo`).
 That delays eco and cannot mislead it: what must be exclusive is decided by a create.
@@ -89,7 +89,7 @@ class FileStore:
     summary: ClassVar[str] = "files below one directory that every node mounts"
 
     def __init__(self, root: Path, *, deadline: float = DEADLINE, fstab: Path = FSTAB) -> None:
-        """`root` is made (0700) by the first create; each call takes at most `deadline` seconds."""
+        """`root` has to be there for any call to succeed; each call takes at most `deadline` seconds."""
         self._root = root
         self._deadline = deadline
         self._lanes = Lanes("file-store", LANES)
@@ -126,7 +126,7 @@ class FileStore:
         """As `eco.ports.Store.upload`."""
         temporary = _temporary(self._root)
         try:
-            least = await self._ask("beginning an upload", partial(_begin, temporary))
+            least = await self._ask("beginning an upload", partial(_begin, self._root, temporary))
             began, writing = clock.now(), 0.0
             sized = portions(parts, lambda: PART if writing > (clock.now() - began) / 2 else least)
             async with contextlib.aclosing(sized):
@@ -181,7 +181,7 @@ class FileStore:
             raise _in_words(fault, f"the directory {self._root} failed while {what}") from fault
 
     def _in_root(self, work: Callable[[], T]) -> T:
-        """Do the work unless the directory has vanished; in the thread."""
+        """Do the work unless the directory is away; in the thread."""
         before = self._checked_depth(self._depth)
         done = work()
         if self._checked_depth(before) == before:  # a single count may meet a share twice that is being mounted anew
@@ -194,6 +194,9 @@ class FileStore:
             raise Unavailable(f"the directory {self._root} has vanished: mount it again, or bring it back")
         if not self._depth and (point := _unmounted(self._root, self._fstab)):
             raise Unavailable(f"{self._fstab} has a share on {point}, which is not mounted: mount it")
+        if not depth:
+            cure = "mount it, or correct eco.snapshot.dir; only for a new store, make it, for the user that eco runs as"
+            raise Unavailable(f"the directory {self._root} is not there: {cure}")
         return depth
 
 
@@ -248,7 +251,7 @@ def _placed(root: Path, key: str, temporary: Path) -> Path:
     """Make the way to the key. Inside a cluster's folder, what root makes is given to whoever owns the directory that
     it lies in: one record that a person wrote with sudo would else keep every agent from the registry."""
     path = root / key
-    _make(path.parent)
+    _make(root, path.parent)
     if "/" in key and os.geteuid() == 0:
         for directory in reversed(path.parents[: key.count("/") - 1]):
             _give(directory, directory.parent)
@@ -353,7 +356,7 @@ def _read_at(root: Path, name: str, offset: int) -> bytes:
 
 def _originals(root: Path) -> tuple[tuple[str, int], ...]:
     found = []
-    with contextlib.suppress(FileNotFoundError), os.scandir(root) as entries:
+    with os.scandir(root) as entries:
         for entry in entries:
             with contextlib.suppress(FileNotFoundError):  # the original writes under such a name, too, and renames it
                 if is_like_original(entry.name) and entry.is_file():
@@ -365,17 +368,15 @@ def _originals(root: Path) -> tuple[tuple[str, int], ...]:
 
 def _doubt(root: Path, system: Path) -> str:
     """Why this is no directory that every node mounts; "" when it may be one."""
-    if not root.exists():
-        return f"the directory {root} is not there, and an agent would make one of this node's own: mount it first"
     if root.stat().st_dev == system.stat().st_dev:
         return f"the directory {root} lies on this machine's own disk, which no other node sees: is it mounted?"
     return ""
 
 
-def _begin(temporary: Path) -> int:
+def _begin(root: Path, temporary: Path) -> int:
     """Make the temporary file, and remove those that were abandoned, by the file server's own clock; the bytes to
     write at a time. A file system without a block device has the major number 0 (Linux, admin-guide/devices.txt)."""
-    _make(temporary.parent)
+    _make(root, temporary.parent)
     temporary.touch(0o600, exist_ok=False)
     made = temporary.stat()
     latest = made.st_mtime - ABANDONED
@@ -398,7 +399,7 @@ def _append(temporary: Path, portion: bytes) -> None:
 def _written(root: Path, data: bytes) -> Iterator[Path]:
     """Hold these bytes in a durable file that has no key, and remove it afterwards."""
     temporary = _temporary(root)
-    _make(temporary.parent)
+    _make(root, temporary.parent)
     try:
         with os.fdopen(os.open(temporary, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600), "wb") as opened:
             opened.write(data)
@@ -413,11 +414,11 @@ def _temporary(root: Path) -> Path:
     return root / _TEMPORARY / scratch()
 
 
-def _make(directory: Path) -> None:
-    """Make the directory and those above it, durably."""
-    if directory.is_dir():
+def _make(root: Path, directory: Path) -> None:
+    """Make the directory and those between it and the root, durably."""
+    if directory == root or directory.is_dir():
         return
-    _make(directory.parent)
+    _make(root, directory.parent)
     with contextlib.suppress(FileExistsError):
         directory.mkdir(mode=0o700)
     _sync(directory.parent)

@@ -103,19 +103,21 @@ async def _plan(config: Config) -> tuple[dict[str, str], tuple[str, ...]]:
     except EcoError as fault:
         plan["node"] = f"cannot be known at this moment: {fault}"
     try:
-        doubt = "" if alone else await doubted(config.store)
+        doubt = await doubted(config.store, alone=alone)
     finally:
         await config.provider.close()
         await config.store.close()
     return plan, ((f"eco.snapshot: {doubt}",) if doubt else ())
 
 
-async def doubted(store: Store) -> str:
-    """Why the nodes would hardly share this store; "" where nothing speaks against it, or it cannot tell."""
+async def doubted(store: Store, *, alone: bool = False) -> str:
+    """Why this store is away, or, unless the node is `alone`, why the nodes would hardly share it; "" where nothing
+    speaks against it, or it cannot tell."""
     try:
-        return await store.doubt() if isinstance(store, Mounted) else ""
+        doubt = await store.doubt() if isinstance(store, Mounted) else ""
     except EcoError as fault:
         return str(fault)
+    return "" if alone else doubt
 
 
 def _addresses(me: Instance) -> str:

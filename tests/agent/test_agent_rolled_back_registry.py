@@ -30,6 +30,7 @@ if TYPE_CHECKING:
 @pytest.fixture
 async def site(tmp_path: Path) -> AsyncIterator[Site]:
     """One node that serves, over files; its rosters 1 to 3 are confirmed, and its stamp knows."""
+    (tmp_path / "store").mkdir()
     site = Site(tmp_path / "nodes", store=FileStore(tmp_path / "store"))  # type: ignore[arg-type]
     await site.alive("a")
     a = site.nodes["a"]

@@ -28,6 +28,7 @@ if TYPE_CHECKING:
 @pytest.fixture
 async def site(tmp_path: Path) -> AsyncIterator[Site]:
     """Three nodes that serve, over a directory that they share."""
+    (tmp_path / "store").mkdir()
     site = Site(tmp_path / "nodes", store=FileStore(tmp_path / "store"))  # type: ignore[arg-type]
     await site.alive("abc")
     yield site
@@ -47,6 +48,7 @@ async def looked(node: Node) -> Decision:
 
 def unmount(node: Node, there: Path) -> None:
     """Its agent starts again, and finds a directory of its own."""
+    there.mkdir(exist_ok=True)
     node.world = replace(node.world, registry=Registry(FileStore(there), "k", node.name))
     node.agent()
 

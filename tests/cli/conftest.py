@@ -148,6 +148,15 @@ def configure(directory: Path, agents: list[FakeAgent], **eco: Any) -> Path:
             **eco,
         }
     }
+    (directory / "store").mkdir(exist_ok=True)
     path = directory / "eco.yaml"
     path.write_text(yaml.safe_dump(document))
     return path
+
+
+def unmounted(config: Path) -> Path:
+    """Give the configuration a store that is only to be read: empty, and on the disk that holds `/` on any machine."""
+    document = yaml.safe_load(config.read_text())
+    document["eco"]["snapshot"]["dir"] = "/"
+    config.write_text(yaml.safe_dump(document))
+    return config

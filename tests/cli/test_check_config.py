@@ -3,7 +3,7 @@ from __future__ import annotations
 import json
 from typing import TYPE_CHECKING
 
-from tests.cli.conftest import FakeAgent, configure
+from tests.cli.conftest import FakeAgent, configure, unmounted
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -18,7 +18,7 @@ WRONG = "eco:\n  clusster: x\n  check-interval: 30\n  asg: {provider: static}\n 
 
 
 def names(directory: Path) -> list[str]:
-    return [path.name for path in directory.iterdir()]
+    return sorted(path.name for path in directory.rglob("*"))
 
 
 async def test_a_right_configuration_tells_what_it_would_do(eco: Eco, tmp_path: Path, addresses: Addresses) -> None:
@@ -36,15 +36,26 @@ async def test_a_right_configuration_tells_what_it_would_do(eco: Eco, tmp_path: 
 async def test_a_store_that_others_would_not_see_is_doubted_where_there_are_others(
     eco: Eco, tmp_path: Path, addresses: Addresses
 ) -> None:
-    """A node of its own may have it where it likes, and its directory is made at the start."""
+    """A node of its own may have it where it likes."""
     a, b = (FakeAgent(name, addresses.fresh()) for name in "ab")
 
-    among_others = await eco("check-config", configure(tmp_path, [a, b]))
-    alone = await eco("check-config", configure(tmp_path, [a]))
+    among_others = await eco("check-config", unmounted(configure(tmp_path, [a, b])))
+    alone = await eco("check-config", unmounted(configure(tmp_path, [a])))
 
     assert among_others.exit_code == 0
-    assert f"warning: eco.snapshot: the directory {tmp_path / 'store'} is not there" in among_others.stdout
+    assert "warning: eco.snapshot: the directory / lies on" in among_others.stdout
     assert "eco.snapshot" not in alone.stdout
+
+
+async def test_a_missing_directory_of_the_store_is_told_to_a_node_of_its_own_too(
+    eco: Eco, tmp_path: Path, addresses: Addresses
+) -> None:
+    path = configure(tmp_path, [FakeAgent("a", addresses.fresh())])
+    (tmp_path / "store").rmdir()
+
+    result = await eco("check-config", path)
+
+    assert f"warning: eco.snapshot: the directory {tmp_path / 'store'} is not there" in result.stdout
     assert not (tmp_path / "store").exists()
 
 
@@ -53,7 +64,7 @@ async def test_nothing_is_touched(eco: Eco, tmp_path: Path, addresses: Addresses
 
     assert (await eco("check-config", path)).exit_code == 0
 
-    assert names(tmp_path) == ["eco.yaml"]
+    assert names(tmp_path) == ["eco.yaml", "store"]
 
 
 async def test_every_problem_is_told_at_once(eco: Eco, tmp_path: Path) -> None:
@@ -121,7 +132,7 @@ async def test_flags_that_this_machines_etcd_does_not_take_are_problems(
 
     assert result.exit_code == 78
     assert "eco.etcd.extra-flags.no-such-flag: 1 — etcd 3." in result.stderr
-    assert names(tmp_path) == ["eco.yaml"]
+    assert names(tmp_path) == ["eco.yaml", "store"]
 
 
 async def test_a_machine_without_etcd_can_check_all_the_rest(

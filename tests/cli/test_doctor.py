@@ -35,7 +35,6 @@ async def test_a_machine_that_has_everything_is_fine_and_stays_as_it_was(
 ) -> None:
     me = FakeAgent("me", addresses.fresh())
     path = configure(tmp_path, [me, *trio[:2]])
-    (tmp_path / "store").mkdir()
 
     result = await eco("doctor", "--config", path)
 
@@ -143,7 +142,6 @@ def test_debians_package_is_not_minded_where_its_purge_deletes_nothing_of_ours(
 async def test_beside_its_agent_the_doctor_does_not_mind_busy_ports(
     eco: Eco, tmp_path: Path, trio: list[FakeAgent]
 ) -> None:
-    (tmp_path / "store").mkdir()
     result = await eco("doctor", "--config", configure(tmp_path, trio))
     assert "ok      agent: it runs, and answers at" in result.stdout
     assert "ports" not in result.stdout
@@ -151,7 +149,6 @@ async def test_beside_its_agent_the_doctor_does_not_mind_busy_ports(
 
 async def test_whatever_is_wrong_comes_with_its_remedy(eco: Eco, tmp_path: Path, addresses: Addresses) -> None:
     mine, gone = addresses.several(2)
-    (tmp_path / "store").mkdir()
     path = configure(tmp_path, [FakeAgent("a", mine), FakeAgent("b", gone)])
     with socket.create_server((mine.host, mine.client_port)):
         result = await eco("doctor", "--config", path, "--output", "json")
@@ -200,14 +197,14 @@ async def test_peers_that_have_another_copy_of_the_store_are_told(
 async def test_an_empty_store_is_not_taken_for_that_of_a_cluster_that_lived_and_nothing_is_put_into_it(
     eco: Eco, tmp_path: Path, trio: list[FakeAgent]
 ) -> None:
-    """Its directory is a mount that went away, say: one made in its place would be this node's alone."""
+    """Its directory is the bare mount point of a share that went away, say."""
     stamp = tmp_path / "data" / "eco" / "stamp.json"
     stamp.parent.mkdir(parents=True)
     stamp.write_text("{}")
     result = await eco("doctor", "--config", configure(tmp_path, trio))
     assert result.exit_code == 1
     assert "store: it holds nothing of cluster test" in result.stdout
-    assert not (tmp_path / "store").exists()
+    assert not any((tmp_path / "store").iterdir())
 
 
 @needs_two_users
@@ -228,7 +225,6 @@ async def test_etcd_cannot_start_beside_who_has_the_port_of_its_metrics(
     eco: Eco, tmp_path: Path, addresses: Addresses
 ) -> None:
     mine = addresses.fresh()
-    (tmp_path / "store").mkdir()
     with socket.create_server((mine.host, 0)) as other:
         port = other.getsockname()[1]
         path = configure(

@@ -75,7 +75,6 @@ async def test_the_documents_for_programs_have_the_keys_that_are_written_down(
 ) -> None:
     row = re.search(rf"^\| `eco {command}` \| ([^:\n]+?)(: .*)? \|$", DOCUMENT, re.MULTILINE)
     assert row is not None
-    (tmp_path / "store").mkdir()
     path = configure(tmp_path, trio)
 
     result = await eco(*command.split(), "--output", "json", ECO_CONFIG=str(path))

@@ -21,7 +21,7 @@ from eco.formats import dump
 from eco.registry import Registry
 from eco.status.http import Response, serve
 from snapshot.file import FileStore
-from tests.cli.conftest import FakeAgent, configure
+from tests.cli.conftest import FakeAgent, configure, unmounted
 from tests.etcd.stored import fingerprint
 from tests.etcd.test_wal import Writer
 from tests.support import wait_until
@@ -69,6 +69,7 @@ async def group(addresses: Addresses) -> AsyncIterator[list[FakeAgent]]:
 @pytest.fixture
 async def registry(tmp_path: Path) -> Registry:
     """Of a cluster that n1, n2 and n3 have founded."""
+    (tmp_path / "store").mkdir(exist_ok=True)
     registry = Registry(FileStore(tmp_path / "store"), "test", "n1")
     founders = tuple(Voter(n, f"{i}", (f"http://{n}:2380",), f"i-{n}", n) for i, n in enumerate(NAMES, start=1))
     await registry.found(
@@ -109,14 +110,10 @@ async def test_a_bare_yes_shows_what_follows_from_its_own_order(eco: Eco, config
     assert [order["number"] for order in shown["orders"]] == [2]
 
 
-async def test_a_store_that_is_not_mounted_is_said_before_anybody_orders_a_birth(
-    eco: Eco, config: Path, tmp_path: Path
-) -> None:
-    (tmp_path / "store").rename(tmp_path / "unmounted")
+async def test_a_store_that_is_not_mounted_is_said_before_anybody_orders_a_birth(eco: Eco, config: Path) -> None:
+    result = await eco("recover", "--config", unmounted(config))
 
-    result = await eco("recover", "--config", config)
-
-    assert "is not there, and an agent would make one of this node's own: mount it" in " ".join(result.stderr.split())
+    assert "may not be the right one: the directory / lies on" in " ".join(result.stderr.split())
 
 
 async def test_two_copies_of_the_store_are_said_before_anybody_vouches_for_a_node(

@@ -29,7 +29,7 @@ from eco.snapshots import Archive, KeyFiles
 from eco.snapshots.choosing import name_of
 from eco.status.http import Response, serve
 from snapshot.file import FileStore
-from tests.cli.conftest import FakeAgent, configure
+from tests.cli.conftest import FakeAgent, configure, unmounted
 from tests.etcd.servers import Server, founders, output, serving, until
 
 if TYPE_CHECKING:
@@ -160,13 +160,11 @@ async def test_programs_get_every_field(eco: Eco, config: Path) -> None:
 
 @pytest.mark.parametrize("command", [("list",), ("verify",), ("verify", "--all")])
 async def test_an_empty_store_is_said(eco: Eco, config: Path, command: tuple[str, ...]) -> None:
-    shutil.rmtree(config.parent / "store")
-
-    result = await eco("snapshot", *command, "--config", config)
+    result = await eco("snapshot", *command, "--config", unmounted(config))
 
     assert result.exit_code == 1
     assert "holds no snapshot that can be restored from" in result.stderr
-    assert f"may not be the right store: the directory {config.parent / 'store'} is not there" in result.stderr
+    assert "may not be the right store: the directory / lies on" in result.stderr
 
 
 async def test_programs_get_no_list_of_a_store_that_is_not_there(eco: Eco, config: Path) -> None:
@@ -178,8 +176,16 @@ async def test_programs_get_no_list_of_a_store_that_is_not_there(eco: Eco, confi
     assert f"the directory {config.parent / 'store'} is not there" in result.stderr
 
 
+async def test_nor_of_one_that_may_be_a_bare_mount_point(eco: Eco, config: Path) -> None:
+    result = await eco("snapshot", "list", "-c", unmounted(config), "-o", "json")
+
+    assert (result.exit_code, result.stdout) == (1, "")
+    assert "the directory / lies on" in result.stderr
+
+
 async def test_they_get_an_empty_one_of_a_store_that_knows_the_cluster(eco: Eco, config: Path) -> None:
     shutil.rmtree(config.parent / "store")
+    (config.parent / "store").mkdir()
     await Registry(FileStore(config.parent / "store"), "test", "").repair("registry", "owner")
 
     result = await eco("snapshot", "list", "-c", config, "-o", "json")

@@ -25,6 +25,7 @@ if TYPE_CHECKING:
 
 async def test_a_right_file_gives_typed_values_and_built_plugins(desk: Desk) -> None:
     config = desk.load(RIGHT)
+    desk.file.with_name("store").mkdir()
 
     group = await config.provider.look()
     assert config.provider.me == "a"

@@ -97,7 +97,9 @@ def test_stores_that_are_not_shared_are_told_and_one_takes_their_place(new_fleet
     """b registers the cluster while a's agent hears nobody, as both would in the same second; c comes later."""
     fleet = new_fleet("", desired=3)
     for name in "abc":
-        fleet.add(name, extra={"snapshot": {"dir": str(fleet.directory / f"store-of-{name}")}})
+        store = fleet.directory / f"store-of-{name}"
+        store.mkdir()
+        fleet.add(name, extra={"snapshot": {"dir": str(store)}})
     fleet.group.publish()
     plain = plain_in_place_of(fleet, "a", "b", "c")
     a, b, c = fleet.nodes.values()

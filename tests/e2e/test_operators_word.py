@@ -213,6 +213,7 @@ def test_a_manual_birth_takes_an_order_and_a_restore_does_not(new_fleet: Callabl
     destroy(fleet.nodes.values())
     fleet.lose_store()
     fleet.store.unlink()
+    fleet.store.mkdir()
     fleet.start()
     fleet["a"].says("eco.birth is manual", within=WAITS)
     throughout(lambda: not any(fleet.store.rglob("charters/*")), 3, "nothing is founded")

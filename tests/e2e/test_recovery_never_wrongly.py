@@ -146,6 +146,27 @@ def test_without_the_store_a_proven_loss_waits_for_it_row27(hasty: Fleet) -> Non
     check_loss(hasty, recovered(hasty, since, number + 1), cluster)
 
 
+def test_no_empty_cluster_is_born_where_all_disks_are_lost_and_the_directory_of_the_store_is_missing(
+    new_fleet: Callable[..., Fleet], tmp_path: Path
+) -> None:
+    fleet = new_fleet(extra=QUICK)
+    fleet.start()
+    fleet.healthy(WAITS)
+    fleet["a"].etcd.put("kept", "1")
+    fleet.leader().ask("snapshot")
+    destroy(fleet.nodes.values())
+    moved = fleet.store.rename(tmp_path / "moved")
+    revive(fleet.nodes.values())
+
+    throughout(lambda: not fleet.store.exists(), LONGER, "no store is made")
+    for node in fleet.nodes.values():
+        node.explains("is not there: mount it", WAITS)
+
+    moved.rename(fleet.store)
+    fleet.healthy(3 * WAITS)
+    assert len(fleet["a"].etcd.everything("kept")) == 1
+
+
 def test_a_store_that_takes_nothing_is_named_and_nothing_is_founded_row30(hasty: Fleet) -> None:
     number, cluster = newest(hasty)
     survivor = hasty.followers()[0]
@@ -262,6 +283,7 @@ def test_a_store_that_the_others_do_not_share_makes_no_second_cluster(new_fleet:
 
 def use_store(fleet: Fleet, nodes: list[Node], store: Path) -> None:
     """Have these nodes look at another directory from their next start on."""
+    store.mkdir(exist_ok=True)
     for node in nodes:
         node.extra = merged(node.extra, {"snapshot": {"provider": "file", "dir": str(store)}})
         fleet.configure(node)

@@ -80,7 +80,7 @@ def race_to_found(number: int, line: StartingLine, root: str) -> tuple[str, str,
 
 
 def test_processes_that_race_for_a_generation_all_obey_the_same_charter(tmp_path: Path) -> None:
-    outcomes = race(4, race_to_found, str(tmp_path / "store"))
+    outcomes = race(4, race_to_found, str(tmp_path))
 
     assert len(set(outcomes)) == 1
     obeyed, seen, registry_id = outcomes[0]
@@ -193,7 +193,9 @@ async def test_two_clusters_share_a_store_without_seeing_each_other(store: Memor
 
 async def test_a_directory_that_is_not_shared_shows_by_the_greetings_that_lack(tmp_path: Path) -> None:
     """Each node would pass the create-if-absent alone; nobody may start before all greetings are read."""
-    nodes = {name: registry(FileStore(tmp_path / f"disk-of-{name}"), name) for name in "ab"}
+    for name in "ab":
+        (tmp_path / name).mkdir()
+    nodes = {name: registry(FileStore(tmp_path / name), name) for name in "ab"}
     for name, node in nodes.items():
         await node.greet(f"incarnation-{name}", f"nonce-{name}")
 
@@ -202,7 +204,7 @@ async def test_a_directory_that_is_not_shared_shows_by_the_greetings_that_lack(t
 
 
 async def test_on_a_shared_directory_everyone_reads_every_greeting(tmp_path: Path) -> None:
-    nodes = {name: registry(FileStore(tmp_path / "shared"), name) for name in "ab"}
+    nodes = {name: registry(FileStore(tmp_path), name) for name in "ab"}
     for name, node in nodes.items():
         await node.greet(f"incarnation-{name}", f"nonce-{name}")
         await node.greet(f"incarnation-{name}", f"nonce-{name}")

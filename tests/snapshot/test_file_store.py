@@ -19,7 +19,7 @@ from hypothesis import strategies as st
 
 from eco.errors import Corrupt, Refused, Unavailable
 from eco.testing import Place, SharedStoreConformance
-from snapshot.file import ABANDONED, LANES, LOCAL_PART, PART, FileStore, _doubt, _in_words, _link
+from snapshot.file import ABANDONED, LANES, LOCAL_PART, PART, FileStore, _create, _doubt, _in_words, _link
 from tests.etcd.stumbling import stumbling
 from tests.small_disks import mounted, needs_mount, small_disk
 from tests.users import AGENT, agents_directory, as_agent, needs_two_users
@@ -35,16 +35,16 @@ class TestConformance(SharedStoreConformance):
 
     @pytest.fixture
     def place(self, tmp_path: Path) -> Place:
+        (tmp_path / "shared" / "store").mkdir(parents=True)
         return Place(FileStore, {"dir": "shared/store"}, tmp_path)
 
     async def plant(self, place: Place, store: Store, name: str, data: bytes) -> None:  # noqa: ARG002
-        root = place.base / "shared" / "store"
-        root.mkdir(parents=True, exist_ok=True)
-        (root / name).write_bytes(data)
+        (place.base / "shared" / "store" / name).write_bytes(data)
 
 
 @pytest.fixture
 def root(tmp_path: Path) -> Path:
+    (tmp_path / "store").mkdir(mode=0o700)
     return tmp_path / "store"
 
 
@@ -67,6 +67,7 @@ DIE_BEFORE = """
 import asyncio, os, signal, sys
 from pathlib import Path
 from snapshot.file import FileStore
+from snapshot.file import _create
 
 def die(event, _):
     if event == sys.argv[2]:
@@ -295,6 +296,7 @@ import asyncio, resource, sys
 from pathlib import Path
 from eco.errors import Unavailable
 from snapshot.file import LANES, FileStore
+from snapshot.file import _create
 
 async def main():
     store = FileStore(Path(sys.argv[1]), deadline=2.0)
@@ -324,7 +326,6 @@ def test_a_system_that_gives_no_more_threads_is_unavailable_until_it_does(root: 
 
 
 def test_a_hanging_file_system_does_not_keep_the_agent_from_exiting(root: Path) -> None:
-    root.mkdir()
     os.mkfifo(root / "stuck")
     program = (
         "import asyncio, pathlib, sys; from snapshot.file import FileStore\n"
@@ -337,12 +338,27 @@ def test_a_hanging_file_system_does_not_keep_the_agent_from_exiting(root: Path) 
 
 
 def test_a_placeholder_that_nothing_is_mounted_on_is_told_from_a_mount(root: Path) -> None:
-    assert "is not there" in asyncio.run(FileStore(root).doubt())
-    assert not root.exists()
-    root.mkdir()
-
     assert "is it mounted?" in _doubt(root, root.parent)
     assert _doubt(root, Path("/proc")) == ""
+
+
+async def test_a_directory_that_is_missing_is_no_empty_store_and_is_not_made(tmp_path: Path) -> None:
+    store = FileStore(tmp_path / "store")
+
+    reads = (store.list(""), store.read("test/one"), store.originals(), store.doubt())
+    for call in (*reads, store.create("test/one", b"1"), store.replace("test/one", b"1")):
+        with pytest.raises(Unavailable, match=r"store is not there: mount it, or correct eco\.snapshot\.dir"):
+            await call
+
+    (tmp_path / "store").mkdir()
+    assert await store.create("test/one", b"1")
+
+
+def test_a_directory_that_goes_in_the_midst_of_a_call_is_not_made_either(tmp_path: Path) -> None:
+    with pytest.raises(FileNotFoundError):
+        _create(tmp_path / "store", "test/one", b"1")
+
+    assert not (tmp_path / "store").exists()
 
 
 async def test_a_directory_that_vanishes_is_awaited_and_none_is_made_in_its_place(root: Path) -> None:
@@ -405,6 +421,7 @@ async def test_what_is_answered_while_the_share_goes_away_does_not_count(root: P
 
 
 async def test_a_link_that_leads_to_itself_is_told(root: Path) -> None:
+    await asyncio.to_thread(root.rmdir)
     await asyncio.to_thread(root.symlink_to, root)
     with pytest.raises(Unavailable, match="symbolic links"):
         await FileStore(root).list("")
@@ -424,6 +441,7 @@ async def test_a_share_that_the_machine_is_to_mount_is_awaited_from_the_start(tm
     assert files(point) == []
 
     with small_disk(point, "1m"):
+        (point / below).mkdir(exist_ok=True)
         assert await store.create("test/one", b"1")
 
 
@@ -454,6 +472,7 @@ async def test_other_lines_of_the_table_of_mounts_hold_nothing_back(root: Path, 
 
 
 async def test_a_file_where_a_directory_belongs_is_told(root: Path) -> None:
+    await asyncio.to_thread(root.rmdir)
     touch(root)
     store = FileStore(root)
     with pytest.raises(Refused, match="a file stands where a directory belongs"):
@@ -610,7 +629,6 @@ async def test_what_a_person_writes_as_root_the_agents_can_read() -> None:
 
 @needs_two_users
 def test_who_owns_only_the_share_is_given_nothing_of_agents_that_are_root(root: Path) -> None:
-    root.mkdir()
     os.chown(root, 65534, 65534)
 
     assert asyncio.run(FileStore(root).create("etcd/secrets/login.json", b"secret"))

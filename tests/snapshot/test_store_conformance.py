@@ -51,11 +51,11 @@ class WritesInPlace(FileStore):
 
 async def test_a_store_that_looks_first_loses_the_race(tmp_path: Path) -> None:
     with pytest.raises(AssertionError, match="in round 0 these won"):
-        await SharedStoreConformance().test_of_racing_processes_one_wins(Place(LooksFirst, {"dir": "x"}, tmp_path))
+        await SharedStoreConformance().test_of_racing_processes_one_wins(Place(LooksFirst, {"dir": "."}, tmp_path))
 
 
 async def test_a_store_that_writes_in_place_is_met_half_way(tmp_path: Path) -> None:
-    place = Place(WritesInPlace, {"dir": "x"}, tmp_path)
+    place = Place(WritesInPlace, {"dir": "."}, tmp_path)
     with pytest.raises(AssertionError):
         await SharedStoreConformance().test_a_killed_writer_leaves_no_half_object(place.open(), place)
 

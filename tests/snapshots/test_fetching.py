@@ -33,6 +33,7 @@ def silent(_: float) -> None:
 
 
 async def test_what_was_saved_is_fetched_without_its_hash(taken: Taken, tmp_path: Path) -> None:
+    (tmp_path / "store").mkdir()
     archive = Archive(FileStore(tmp_path / "store"), "prod")
     snapshot = await save(archive, pieces(taken.raw))
     heard: list[float] = []

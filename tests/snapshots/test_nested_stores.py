@@ -26,6 +26,7 @@ class Cluster:
     """What one keeps in its store."""
 
     def __init__(self, root: Path, name: str) -> None:
+        root.mkdir(exist_ok=True)
         self.now = datetime.now(UTC)
         self.registry = Registry(FileStore(root), name, "node")
         self.archive = Archive(FileStore(root), name, now=lambda: self.now)

@@ -68,6 +68,7 @@ async def test_etcds_own_tools_take_the_object_once_it_is_unpacked(
     taken: Taken, etcd_binaries: Binaries, tmp_path: Path
 ) -> None:
     """By hand, with nothing of ours but the file."""
+    (tmp_path / "store").mkdir()
     snapshot = await save(Archive(FileStore(tmp_path / "store"), "prod"), pieces(taken.raw))
 
     packed, db = tmp_path / "store" / "prod" / snapshot.key, tmp_path / "x.db"

@@ -30,6 +30,7 @@ from eco.snapshots import Archive
 from snapshot.file import FileStore
 
 async def main(url, home):
+    (home / "store").mkdir()
     client, archive = EtcdClient(), Archive(FileStore(home / "store"), "prod")
     snapshot = await archive.save(
         client.snapshot((url,)), generation=1, cluster_id="c", registry_id="r", by="a", etcd_version="3.6.14",

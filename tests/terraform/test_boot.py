@@ -74,7 +74,7 @@ def test_systemd_understands_the_unit_of_the_container(scripts: Path, tmp_path: 
 ALONE = """
 eco:
   asg: {{provider: static, name: a, instances: [{{name: a, address: {host}}}]}}
-  snapshot: {{provider: file, dir: /tmp/store}}
+  snapshot: {{provider: file, dir: /tmp}}
 """
 
 

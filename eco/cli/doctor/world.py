@@ -67,7 +67,7 @@ async def provider(config: Config) -> tuple[Group | None, tuple[Finding, ...]]:
 
 async def store(config: Config) -> tuple[Finding, ...]:
     """Each right that an agent needs in the store, used once, on an object that is deleted again. Not in an empty one
-    that should not be: a create would make the directory of a mount that is away, and the agents go by it."""
+    that should not be: it may be the bare mount point of a share that is away."""
     key, mark = f"{config.cluster}/doctor/{secrets.token_hex(8)}", secrets.token_bytes(16)
     doing = "list"
     try:
