@@ -62,6 +62,7 @@ SHADOWED = (
     "whose agent runs none: if it is an etcd, its data may be newer than what is frozen, so restart eco there with the"
     " directory of that etcd as etcd.data-dir; else stop it"
 )
+ON_A_SHARE = "it has ended, and its data lies on a share: to keep it, start a node on it before you give an order"
 TWICE = "could found the same number in another copy of the store"
 RELAPSES, RELAPSE = 4, 600.0
 """So many generations within so many seconds are enough, where the founder's data is damaged again."""
@@ -156,7 +157,7 @@ def _supplanted(view: View, voter: Voter) -> str:
 
 def _awaited(view: View, voter: Voter) -> str:
     """A voter, and what is known of it."""
-    report, sight = view.reports.get(voter.name), view.o.peers.get(voter.name)
+    report = view.reports.get(voter.name)
     if voter.name == view.o.me:
         late = view.evidence(voter) is Evidence.UNKNOWN
         own = f"whose volume {voter.volume or 'of then'} is not mounted" if late else "which has not frozen its data"
@@ -181,9 +182,17 @@ def _awaited(view: View, voter: Voter) -> str:
         lacks = "known to be this voter's" if frozen else f"frozen for number {view.next_number}"
         loose = f"{report.situation}, its data is not {lacks}"
         return f"{voter.name} ({UNLISTED if view.presence(voter.name) is None else loose})"
+    return f"{voter.name} ({_silence(view, voter)})"
+
+
+def _silence(view: View, voter: Voter) -> str:
+    """The clause that says why a voter does not report."""
+    if view.is_left_on_a_share(voter):
+        return ON_A_SHARE
     if view.group is not None and voter.name in view.group.kept:
-        return f"{voter.name} (it has ended without its {listed([*view.group.kept[voter.name]])})"
-    return f"{voter.name} ({sight.because if isinstance(sight, Unknown) else 'not listed, and not said to be gone'})"
+        return f"it has ended without its {listed([*view.group.kept[voter.name]])}"
+    sight = view.o.peers.get(voter.name)
+    return sight.because if isinstance(sight, Unknown) else "not listed, and not said to be gone"
 
 
 def other_data(view: View, voter: Voter) -> str:

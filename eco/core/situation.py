@@ -13,7 +13,7 @@ from eco.core import setback
 from eco.core.adrift import loose
 from eco.core.apart import BARE
 from eco.core.breaches import astray, breach
-from eco.core.claims import UNLISTED, copied, electing, leaderless, other_data
+from eco.core.claims import ON_A_SHARE, UNLISTED, copied, electing, leaderless, other_data
 from eco.core.decision import CHARTER, Memory, Situation
 from eco.core.forgetting import gathering, outvoted
 from eco.core.model import SHUT_OUT, Data, Exit, Holding, Medium, Presence, Running, Stopped, Verdict
@@ -587,6 +587,7 @@ def _missed(view: View, memory: Memory, policy: Policy) -> str:
     for voter in voters:
         if volumes := view.group.kept.get(voter.name) if view.group else None:
             whom = f"{whom}; {voter.name} has ended without its {listed([*volumes])}, which {_outlived(view, voter)}"
+    whom += "".join(f"; {voter.name} ({ON_A_SHARE})" for voter in voters if view.is_left_on_a_share(voter))
     whom += "".join(f"; {name} ({UNLISTED})" for name in _unlisted(view))
     if view.bare:
         whom = f"{whom}; {BARE}"

@@ -3462,4 +3462,18 @@ FOUND = (
         "pass",
         f"{UNRECORDED}a_learner_is_awaited_when_the_next_generation_is_lost_before_its_first_snapshot[mounted]",
     ),
+    mutant(
+        "found: data on a share is gone with its instance",
+        "eco/core/view/instances.py",
+        " and not self.is_left_on_a_share(voter)",
+        "",
+        "tests/sim/test_data_on_a_share.py::test_it_is_awaited_and_gone_on_from_on_another_instance",
+    ),
+    mutant(
+        "found: a missing directory is an empty store",
+        "snapshot/file.py",
+        "        if not depth:\n",
+        "        if False:\n",
+        "tests/snapshot/test_file_store.py::test_a_directory_that_is_missing_is_no_empty_store_and_is_not_made",
+    ),
 )

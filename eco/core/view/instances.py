@@ -33,7 +33,13 @@ class Instances(Facts):
         be attached again, under a new name, unless it was the pod's own."""
         if self.deleted(voter) and (self.presence(voter.name) is None or voter.medium is Medium.EPHEMERAL):
             return True
-        return self.written_off(voter.name, vouched=voter.incarnation != "")
+        return self.written_off(voter.name, vouched=voter.incarnation != "") and not self.is_left_on_a_share(voter)
+
+    def is_left_on_a_share(self, voter: Voter) -> bool:
+        """Whether a cloud has ended this voter's instance, and its data lay on a network file system, which does not
+        end with it. A share is `host:/path` (fstab(5))."""
+        ended = self.group is not None and not self.group.operated and voter.name in self.group.gone
+        return ended and ":/" in voter.volume.partition(",path=")[0]
 
     def written_off(self, name: str, *, vouched: bool = True) -> bool:
         """Whether it states that of the instance of this name."""
