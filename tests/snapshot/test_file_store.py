@@ -346,9 +346,10 @@ async def test_a_directory_that_is_missing_is_no_empty_store_and_is_not_made(tmp
     store = FileStore(tmp_path / "store")
 
     reads = (store.list(""), store.read("test/one"), store.originals(), store.doubt())
-    for call in (*reads, store.create("test/one", b"1"), store.replace("test/one", b"1")):
-        with pytest.raises(Unavailable, match=r"store is not there: mount it, or correct eco\.snapshot\.dir"):
-            await call
+    writes = (store.create("test/one", b"1"), store.replace("test/one", b"1"))
+    for answer in await asyncio.gather(*reads, *writes, return_exceptions=True):
+        assert isinstance(answer, Unavailable)
+        assert "store is not there: mount it, or correct eco.snapshot.dir" in str(answer)
 
     (tmp_path / "store").mkdir()
     assert await store.create("test/one", b"1")
