@@ -30,6 +30,7 @@ def cautioned(view: View, memory: Memory, policy: Policy) -> Cautions:
         last_learners=_last_learners(view, told),
         offered=_offered(view, told),
         elsewhere=(view.elsewhere or told.elsewhere) if view.charter is None else (),
+        listed=told.listed if view.group is None or view.group.partial else tuple(view.listing),
         parted=apart.parted(view, memory),
         orders=_orders(view, told),
         unrecorded=view.registry is None and (_served(view) or told.unrecorded),

@@ -67,6 +67,8 @@ class Cautions(Struct, frozen=True):
     """What peers have last said that they hold, since a quorum was seen to serve."""
     elsewhere: tuple[str, ...] = ()
     """The peers that were last seen to keep this cluster's records in another store, while mine has no charter."""
+    listed: tuple[str, ...] = ()
+    """The instances, leaving ones too, when the provider last knew all that it could."""
     parted: tuple[str, ...] = ()
     """The peers that were last seen to look at another copy of the store."""
     orders: dict[str, bool] = field(default_factory=dict)

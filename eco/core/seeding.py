@@ -83,6 +83,7 @@ def obstacle_to_birth(view: View, memory: Memory, policy: Policy) -> str:
         or _unseen_greeting(view)
         or _seen_by_peers(view)
         or _left_over(view)
+        or _left_out(view, memory)
         or _unasked(view, policy)
     )
 
@@ -227,6 +228,23 @@ def _left_over(view: View) -> str:
         return f"{SIGHTED}: mount the disks that hold it, or put a snapshot of it into the store; {ANEW}"
     found = (f"eco/old/{aside.place} of {aside.holder} holds data of an earlier cluster" for aside in view.asides)
     return next((f"{said}, and the store has none: mount it, or correct eco.snapshot; {ANEW}" for said in found), "")
+
+
+def _left_out(view: View, memory: Memory) -> str:
+    """A provider that knows less than it could may leave out who has the data. Some never know more, so it takes a sign
+    of such a one: it was listed, a peer lists it, or it has told the store of its data."""
+    group, registry = view.group, view.registry
+    if group is None or registry is None or not group.partial or any(order.accept_data_loss for order in view.orders):
+        return ""
+    known = {*memory.cautions.listed, *(name for report in view.reports.values() for name in report.listed)}
+    if omitted := sorted(known - {*view.listing, *group.gone, *group.kept, *excused(view)}):
+        sign = f"{listed(omitted)} may hold data of this cluster"
+    elif registry.sighted and view.charter is None:
+        sign = SIGHTED
+    else:
+        return ""
+    doubt = f"the provider knows less than it could ({group.partial}), and may not list everybody"
+    return f"{doubt}: {sign}; mend that, or go on without: eco recover --accept-data-loss"
 
 
 def _unasked(view: View, policy: Policy) -> str:

@@ -3476,4 +3476,25 @@ FOUND = (
         "        if False:\n",
         "tests/snapshot/test_file_store.py::test_a_directory_that_is_missing_is_no_empty_store_and_is_not_made",
     ),
+    mutant(
+        "found: a partial list takes back who was listed",
+        "eco/core/cautions.py",
+        "told.listed if view.group is None or view.group.partial else ",
+        "",
+        "tests/sim/test_partial_lists.py::test_who_was_listed_is_still_awaited[nothing]",
+    ),
+    mutant(
+        "found: a partial list counts for more than a peer's",
+        "eco/core/seeding.py",
+        "for name in report.listed",
+        "for name in ()",
+        "tests/sim/test_partial_lists.py::test_whom_a_peer_lists_is_awaited[nothing]",
+    ),
+    mutant(
+        "found: a partial list counts for more than a sighting",
+        "eco/core/seeding.py",
+        "elif registry.sighted and view.charter is None:",
+        "elif False:",
+        "tests/sim/test_partial_lists.py::test_no_snapshot_is_restored_beside_data_that_was_sighted",
+    ),
 )
