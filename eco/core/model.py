@@ -299,8 +299,8 @@ class Standing(Enum):
 
 
 class News(Struct, frozen=True):
-    """What a provider hears. `voters`: everybody whose data may still count, as the records have them. `broken`: the
-    one instance that has taken no part for long while all others did, "" for none."""
+    """What a provider hears. `voters`: everybody whose data may still count, as the records have them, an instance
+    perhaps several times. `broken`: the one instance that has taken no part for long while all others did, or ""."""
 
     standing: Standing
     voters: tuple[Voter, ...] = ()

@@ -100,9 +100,9 @@ def _forgotten(view: View, memory: Memory) -> bool:
 
 
 def _recorded(view: View, memory: Memory) -> tuple[Voter, ...]:
-    """Everybody whose data may still count, the newest record of each, sorted."""
+    """Everybody whose data may still count, sorted. Each record of an instance: they may name different volumes."""
     past = view.registry.past if view.registry else {}
     earlier = [*(voter for _, voter in view.former_since(0)), *(voter for n in sorted(past) for voter in past[n])]
     learners = last_learners(view, memory.cautions.last_learners) if view.charter else ()  # alone they are no records
     voters = [*earlier, *learners, *view.recorded.values()]
-    return tuple(sorted({voter.name: voter for voter in voters}.values(), key=lambda voter: voter.name))
+    return tuple(sorted(dict.fromkeys(voters), key=lambda voter: voter.name))

@@ -190,6 +190,18 @@ def test_a_provider_hears_of_learners_and_former_voters_too() -> None:
     assert [each.name for each in told.voters] == [*"abcd"]
 
 
+def test_a_provider_hears_of_every_volume_of_an_instance_that_was_a_member_more_than_once() -> None:
+    """It would call the instance gone with the volumes of one record, while another holds the longest log."""
+    first, second, third, fourth = (replace(voter("d"), member_id=f"m{n}", attached=(f"vol-{n}",)) for n in range(4))
+    o = scene(bare(), {}, charters=(founding(), founding(2), founding(3)))
+    assert isinstance(o.registry, Known)
+    registry = replace(o.registry.value, past={1: (first,)}, former={2: (second,)}, learners=(fourth, third))
+
+    told = news(View(replace(o, registry=Known(registry))), Memory())
+
+    assert {volume for each in told.voters for volume in each.attached} == {"vol-0", "vol-1", "vol-2", "vol-3"}
+
+
 def test_a_learner_that_is_only_remembered_does_not_pass_for_the_records() -> None:
     """A provider that has heard of anybody calls instances gone by what it has heard."""
     o = scene(bare(), {"b": replace(says("b", Holding.EMPTY), last_learners=(voter("d"),))}, registry=Unknown("away"))

@@ -3497,4 +3497,11 @@ FOUND = (
         "elif False:",
         "tests/sim/test_partial_lists.py::test_no_snapshot_is_restored_beside_data_that_was_sighted",
     ),
+    mutant(
+        "found: a provider hears one record of each instance",
+        "eco/core/news.py",
+        "dict.fromkeys(voters)",
+        "{voter.name: voter for voter in voters}.values()",
+        "tests/core/test_news.py::test_a_provider_hears_of_every_volume_of_an_instance_that_was_a_member_more_than_once",
+    ),
 )
