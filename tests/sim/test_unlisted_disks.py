@@ -12,6 +12,7 @@ from eco.sim.stage import healthy
 from tests.sim.stories import AVAILABLE, LONG, WELL, destroy, founded, generations, lasting_learner, leave_only, told
 from tests.sim.test_removed_members import kept, removed
 from tests.sim.test_restored_stores import looked, recover
+from tests.sim.test_takeovers import take_over
 
 if TYPE_CHECKING:
     from eco.sim.machine import Machine
@@ -88,6 +89,24 @@ def test_a_volume_that_outlives_its_instance_is_gone_on_from_on_another(role: st
 
         await kept(stage, last.volume)
         await stage.until(healthy("no"), WELL, "well")
+
+    told("abc", story, loses=True)
+
+
+@ROLES
+def test_it_is_awaited_in_a_group_whose_provider_will_not_tell_of_the_volumes_of_the_former_one(role: str) -> None:
+    """As its voters are: a takeover gives up nobody's disk."""
+
+    async def story(stage: Stage) -> None:
+        last = await left_alone(stage, role)
+        stage.take_away(last.name, gone=False, kept=True)
+        stage.provider.identity = "heir"
+        await take_over(stage.machines["n"])
+
+        await awaited(stage, last.name, "not said to be gone")
+
+        await recover(stage, "n")
+        await stage.until(founded(2), WELL, "recovered")
 
     told("abc", story, loses=True)
 
