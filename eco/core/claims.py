@@ -21,7 +21,7 @@ from eco.core.outsiders import (
     is_witness,
     last_learners,
     late_learners,
-    left_out_learners,
+    left_out,
     off_their_volumes,
     strangers,
     unmounted,
@@ -256,7 +256,7 @@ def _unheard(view: View, memory: Memory, policy: Policy) -> str:
     silent, waited = strangers(view), leaderless(view, memory)
     known = last_learners(view, memory.cautions.last_learners)
     unheard = {*silent, *_leavers(view)} - (view.inspected - off_their_volumes(view, known))
-    unheard |= left_out_learners(view, memory.cautions.last_learners)
+    unheard |= left_out(view, known)
     learners = sorted({v.name for v in known} & unheard)
     if learners and _may_gain(view, memory, policy):
         order = f"--lost {learners[0]}" if learners[0] in silent else "--yes"

@@ -15,7 +15,7 @@ from eco.core import adrift, apart, membership, renewal, reseeding, seeding, set
 from eco.core.claims import leaderless, removed_since
 from eco.core.decision import Memory, Situation
 from eco.core.model import Data, Exit, Id, Member, Report, Running, Stamp, Stopped
-from eco.core.outsiders import left_out_learners
+from eco.core.outsiders import last_learners, left_out
 from eco.core.policy import Policy
 from eco.core.steps import (
     AddSelf,
@@ -324,7 +324,8 @@ def _reseeding(view: View, memory: Memory, policy: Policy, because: str) -> Step
 
 def _bereft(view: View, memory: Memory, policy: Policy, because: str) -> Step:
     accepted = view.may_begin_empty  # then a birth only waits for what `because` names
-    names = {*removed_since(view, view.last_birth), *left_out_learners(view, memory.cautions.last_learners)}
+    learners = last_learners(view, memory.cautions.last_learners)
+    names = {*removed_since(view, view.last_birth), *left_out(view, learners)}
     removed = seeding.listed(sorted(names)) if names else ""
     first = removed and f"the disk of {removed}, which was a member, may still hold data: start it on that disk; or "
     way_out = "" if accepted else f"; {first}`eco recover --accept-data-loss` begins an empty cluster in its place"

@@ -59,9 +59,9 @@ def late_learners(view: View, remembered: Collection[Voter] = ()) -> set[str]:
     return off_their_volumes(view, last_learners(view, remembered)) & _dataless(view)
 
 
-def left_out_learners(view: View, remembered: Collection[Voter] = ()) -> set[str]:
-    """The instances of learners that are not listed, and whose disks may still be there."""
-    return {v.name for v in last_learners(view, remembered) if is_left_out(view, v)}
+def left_out(view: View, members: Collection[Voter]) -> set[str]:
+    """The instances of those that are not listed, and whose disks may still be there."""
+    return {v.name for v in members if is_left_out(view, v)}
 
 
 def is_left_out(view: View, member: Voter) -> bool:
