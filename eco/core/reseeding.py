@@ -53,6 +53,7 @@ from eco.core.survivors import (
     is_foreign,
     is_last_word,
     no_source,
+    offered,
     ordered,
     reference,
     since_birth,
@@ -382,6 +383,8 @@ def loss(view: View, side: Side, restored: Restored, source: DataSet | Snapshot)
         says += f"; what generation {undone.number} went without, as it began from {undone.source}, is back"
         says += " up to that revision"
     says += f"; {restored.dropped}" if restored.dropped else ""
+    if holders := _abandoned(view, source):
+        says += f"; the log of {listed(holders)} may hold more, and was given up: see eco/old/ there"
     passed = _passed_over(view, archive, source) if archive else []
     says += f"; passed over, as they cannot be restored from: {', '.join(passed)}" if passed else ""
     return Loss(restored.index, restored.revision, says, until=until, seconds=seconds, unsure=unsure)
@@ -406,6 +409,15 @@ def _undone(view: View, restored: Restored, source: DataSet | Snapshot) -> Chart
         if other and charter.number > source.generation and charter.loss and charter.loss.revision < restored.revision:
             return charter
     return None
+
+
+def _abandoned(view: View, source: DataSet | Snapshot) -> list[str]:
+    """Whose log was tried, and gave less than it holds. It is set aside only after the founding, under a name that
+    nobody knows yet. Of the source's own, what was restored says more."""
+    holders = {name for name, report in view.reports.items() if report.shortened and not view.is_alien(report)}
+    if view.disk is not None and offered(view.disk, view.o.work, view.next_number).last_index < view.disk.last_index:
+        holders.add(view.o.me)
+    return sorted(holders - {source.holder} if isinstance(source, DataSet) and source.place == MEMBER else holders)
 
 
 def _passed_over(view: View, archive: ArchiveView, source: DataSet | Snapshot) -> list[str]:

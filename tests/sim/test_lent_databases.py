@@ -8,7 +8,7 @@ import pytest
 from msgspec.structs import replace
 
 from eco.core.loans import SPARES
-from eco.core.model import MEMBER, Pledge, Presence
+from eco.core.model import MEMBER, Origin, Pledge, Presence
 from eco.core.view import LOANS
 from eco.sim.agent import CLUSTER
 from eco.sim.stage import Provider, Stage, healthy
@@ -586,6 +586,32 @@ def test_a_log_that_was_given_up_is_tried_again_when_somebody_comes_who_has_a_da
         await stage.until(founded(2), WELL, "founded")
 
     told("abcd", story)
+
+
+@pytest.mark.parametrize("name", ["a", "c"], ids=["the founder's", "another's"])
+def test_the_loss_names_a_log_that_was_given_up_and_where_it_is_kept(name: str) -> None:
+    async def story(stage: Stage) -> None:
+        await stage.for_seconds(100)
+        for machine in stage.machines.values():
+            machine.lose_power()
+        files = stage.machines[name].volume.files
+        assert files is not None
+        assert files.applied is not None
+        files.begins = files.applied.index
+        files.unstartable = files.rotten = files.baseless = True
+        for other in sorted({*"abc"} - {name}):
+            wipe(stage.machines[other])
+        for machine in stage.machines.values():
+            machine.power_on()
+
+        await stage.until(founded(2), WELL, "founded")
+
+        charter = stage.judge.charters[2]
+        assert (charter.by, charter.origin) == ("a", Origin.SNAPSHOT)
+        assert charter.loss is not None
+        assert f"; the log of {name} may hold more, and was given up: see eco/old/ there" in charter.loss.says
+
+    told("abc", story, loses=True)
 
 
 async def given_up_for_want_of_a_snapshot(stage: Stage) -> tuple[Machine, dict[str, bytes]]:
