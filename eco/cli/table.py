@@ -12,6 +12,7 @@ from rich.text import Text
 from eco.cli.survey import answers, renewals, verdict
 from eco.cli.text import printable
 from eco.core.decision import Situation
+from eco.core.reseeding import IN_ORDER
 from eco.core.sight import Known, Unknown
 from eco.status.brief import size
 
@@ -37,10 +38,16 @@ def picture(survey: Survey) -> RenderableType:
     names = [f"cluster {cluster} · generation {generation}" for cluster, generation in sorted(named)]
     headline = Text(printable(" · ".join([*names, sentence])), style="bold green" if healthy else "bold yellow")
     lost = sorted({each.lost.says for each in answers(survey) if each.lost is not None})
-    losses = [Text(printable(f"lost when this generation was founded: {says}"), style="red") for says in lost]
+    losses = [_loss(says) for says in lost]
     restarts = [Text(told, style="cyan")] if (told := renewals(survey)) else []
     notes = (*restarts, *losses, *_first_to_end(survey))
     return Group(headline, *notes, Text(), _numbers(survey), Text(), _sentences(survey))
+
+
+def _loss(says: str) -> Text:
+    if says.startswith(IN_ORDER):
+        return Text(printable(f"restored: {says}"), style="cyan")
+    return Text(printable(f"lost when this generation was founded: {says}"), style="red")
 
 
 def _first_to_end(survey: Survey) -> list[Text]:

@@ -72,6 +72,9 @@ if TYPE_CHECKING:
 UNHEARD = 60.0
 """Seconds between two signs of life in the registry, at most: how much later than the last of them the end may be."""
 
+IN_ORDER = "nothing is lost if all nodes were stopped in order"
+"""How the sentence of a loss begins where that is what the store looks like."""
+
 
 # ---------------------------------------------------------------- is it a case for it?
 
@@ -369,25 +372,40 @@ def loss(view: View, side: Side, restored: Restored, source: DataSet | Snapshot)
     until = max([_beaten(view, restored), mine, *logs])
     until = until if until > restored.index else 0
     seconds = age(view, source) if isinstance(source, Snapshot) else None
-    archive = archive_of(view) if isinstance(source, Snapshot) else None
     says = f"writes after revision {restored.revision} (raft index {restored.index}) may be lost"
     if seconds is not None:
         says += at_most(seconds)
-    if isinstance(source, Snapshot) and not until and is_last_word(view, source):
-        says += "; after a crash, expect a loss; there is none only if all nodes were stopped in order, the last has"
-        says += " logged this as its final snapshot, and none has served since"
     if unsure := _unsure(view, restored, source):
         says += f"; so may up to {unsure} of the writes before it, if another leader had replaced the end of this log"
-    says += "".join(f"; {clause}" for clause in _besides(view, source))
-    if undone := _undone(view, restored, source):
-        says += f"; what generation {undone.number} went without, as it began from {undone.source}, is back"
-        says += " up to that revision"
-    says += f"; {restored.dropped}" if restored.dropped else ""
-    if holders := _abandoned(view, source):
-        says += f"; the log of {listed(holders)} may hold more, and was given up: see eco/old/ there"
-    passed = _passed_over(view, archive, source) if archive else []
-    says += f"; passed over, as they cannot be restored from: {', '.join(passed)}" if passed else ""
+    remarks = "".join(f"; {clause}" for clause in _remarks(view, restored, source))
+    if isinstance(source, Snapshot) and not until and is_last_word(view, source):
+        says = _on_condition(says, likely=not source.voters and not remarks)
+    says += remarks
     return Loss(restored.index, restored.revision, says, until=until, seconds=seconds, unsure=unsure)
+
+
+def _on_condition(risk: str, *, likely: bool) -> str:
+    """The risk, and when there is none. A crash leaves a snapshot of a member that served, a stop in order mostly one
+    of a member that had ended: what is `likely` comes first."""
+    proof = "the last has logged this as its final snapshot without a warning, and none has served since"
+    if likely:
+        return f"{IN_ORDER}, {proof}; else {risk}"
+    return f"{risk}; after a crash, expect a loss; there is none only if all nodes were stopped in order, {proof}"
+
+
+def _remarks(view: View, restored: Restored, source: DataSet | Snapshot) -> Iterator[str]:
+    """What else a person has to know of a loss, a clause each."""
+    yield from _besides(view, source)
+    if undone := _undone(view, restored, source):
+        without = f"what generation {undone.number} went without, as it began from {undone.source}"
+        yield f"{without}, is back up to that revision"
+    if restored.dropped:
+        yield restored.dropped
+    if holders := _abandoned(view, source):
+        yield f"the log of {listed(holders)} may hold more, and was given up: see eco/old/ there"
+    archive = archive_of(view) if isinstance(source, Snapshot) else None
+    if archive and (passed := _passed_over(view, archive, source)):
+        yield f"passed over, as they cannot be restored from: {', '.join(passed)}"
 
 
 def _besides(view: View, source: DataSet | Snapshot) -> Iterator[str]:

@@ -13,6 +13,7 @@ from eco.agent.address import note
 from eco.cli.survey import Endpoint, ask_all, endpoints, verdict
 from eco.cli.watching import watched
 from eco.core.model import Instance
+from eco.core.reseeding import IN_ORDER
 from eco.status.http import Response
 from tests.cli.conftest import FakeAgent, configure, serving
 
@@ -280,6 +281,15 @@ async def test_what_the_newest_founding_may_have_lost_is_said_once(eco: Eco, tri
     result = await eco("status", "--endpoints", where(trio))
 
     assert " ".join(result.stdout.split()).count("writes after revision 9 may be lost") == 1
+
+
+async def test_a_recovery_after_a_stop_in_order_is_not_called_a_loss(eco: Eco, trio: list[FakeAgent]) -> None:
+    for agent in trio:
+        agent.document |= {"lost": {"index": 3, "revision": 9, "says": IN_ORDER}}
+
+    result = await eco("status", "--endpoints", where(trio))
+
+    assert f"\nrestored: {IN_ORDER}" in result.stdout
 
 
 async def test_restarts_for_new_settings_are_counted(eco: Eco, trio: list[FakeAgent]) -> None:

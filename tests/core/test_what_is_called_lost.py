@@ -16,7 +16,8 @@ from eco.core.tick import tick
 from eco.core.view import View
 from tests.core.scenes import POLICY, bare, founding, made_ready, nothing, scene
 
-LAST = Snapshot("s5", 40, 1, 1, 50, 2, taken_at="2026-03-01T10:00:00+00:00", raw_sha256="x")
+LAST = Snapshot("s5", 40, 1, 1, 50, 2, taken_at="2026-03-01T10:00:00+00:00", raw_sha256="x", voters=("ma",))
+FINAL = replace(LAST, voters=())
 BEAT = Beat(9, at="2026-03-01T09:59:50+00:00", index=50, revision=40, generation=1)
 ARCHIVE = ArchiveView((LAST,))
 
@@ -33,6 +34,20 @@ def test_where_no_later_write_is_known_of_the_condition_is_told() -> None:
     """The risk comes first: a crash just after a snapshot leaves the same traces as a stop in order."""
     assert said().startswith("writes after revision 40 (raft index 50) may be lost")
     assert "only if all nodes were stopped in order, the last has logged this as its final snapshot" in said()
+
+
+def test_the_condition_comes_first_where_the_snapshot_is_of_an_etcd_that_had_ended() -> None:
+    condition, risk = said(FINAL, ArchiveView((FINAL,))).split("; else ")
+
+    assert condition.startswith("nothing is lost if all nodes were stopped in order")
+    assert risk.startswith("writes after revision 40 (raft index 50) may be lost: up to 60 s")
+
+
+@pytest.mark.parametrize("facts", [{"alive": replace(BEAT, index=51)}, {"work": Work(2, hopeless={"s4": "corrupt"})}])
+def test_it_does_not_where_more_is_to_be_told(facts: dict[str, Any]) -> None:
+    archive = ArchiveView((replace(FINAL, key="s4"), FINAL))
+
+    assert said(FINAL, archive, **facts).startswith("writes after revision 40")
 
 
 @pytest.mark.parametrize(
@@ -87,7 +102,7 @@ def test_the_seconds_are_the_more_of_count_and_clocks_and_none_without_a_count(
 ) -> None:
     beat = replace(BEAT, at="2026-03-01T10:05:00+00:00", index=90, served=after)
 
-    assert age(View(scene(bare(), {}, alive=beat)), replace(LAST, voters=("ma",), served=before)) == seconds
+    assert age(View(scene(bare(), {}, alive=beat)), replace(LAST, served=before)) == seconds
 
 
 def test_the_end_of_a_log_that_nobody_confirmed_is_told_all_the_same() -> None:

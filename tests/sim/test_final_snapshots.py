@@ -109,8 +109,8 @@ def test_after_a_final_snapshot_it_is_said_on_which_condition_nothing_is_lost(*,
 
         said = await said_after_all_disks_are_lost(stage)
 
-        assert said.startswith(f"writes after revision {final.revision} ")
-        assert "has logged this as its final snapshot, and none has served since" in said
+        assert said.startswith("nothing is lost if all nodes were stopped in order")
+        assert f"without a warning, and none has served since; else writes after revision {final.revision} " in said
 
     assert bool(told("abc", story, loses=again).judge.lost) is again
 

@@ -11,7 +11,8 @@ from msgspec.structs import replace
 
 from eco.agent.notices import matters
 from eco.core.decision import Situation
-from eco.core.model import Setup, Work
+from eco.core.model import Loss, Setup, Work
+from eco.core.reseeding import IN_ORDER
 from eco.core.sight import Known, Unknown
 from eco.core.steps import Hold
 from eco.sim.script_reader import read
@@ -106,6 +107,12 @@ def test_people_are_told_of_a_node_that_stays_away() -> None:
 def test_a_missing_machine_is_counted() -> None:
     told = replace(page_of(), desired=5)
     assert verdict(told, nodes(told)).says == "The cluster serves, with 3 of 5 nodes"
+
+
+def test_a_recovery_after_a_stop_in_order_is_not_called_a_loss() -> None:
+    said = shown(sheet(replace(page_of(reseeded()), lost=Loss(100, 90, IN_ORDER))))
+
+    assert f"Restored: generation 3, founded at 2026-01-02T03:04:05+00:00: {IN_ORDER}" in said
 
 
 def test_it_says_what_was_lost_and_how_far_a_recovery_is() -> None:

@@ -5,6 +5,7 @@ from __future__ import annotations
 from itertools import chain
 from typing import TYPE_CHECKING
 
+from eco.core.reseeding import IN_ORDER
 from eco.status.brief import size
 from eco.status.client import authority
 from eco.status.health import Health
@@ -60,7 +61,8 @@ def _notes(page: Page) -> Iterator[Iterator[str]]:
     yield (f"<strong>Refused:</strong> {text(refusal)}" for refusal in page.refused)
     if page.lost is not None and page.founding is not None:
         when = f"generation {page.founding.number}, founded at {page.founding.at}"
-        yield iter((f"<strong>Lost:</strong> {text(when)}: {text(page.lost.says)}",))
+        label = "Restored" if page.lost.says.startswith(IN_ORDER) else "Lost"
+        yield iter((f"<strong>{label}:</strong> {text(when)}: {text(page.lost.says)}",))
 
 
 def cards(page: Page, everybody: tuple[Node, ...], *, tls: bool) -> str:
