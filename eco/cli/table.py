@@ -47,7 +47,7 @@ def picture(survey: Survey) -> RenderableType:
 def _loss(says: str) -> Text:
     if says.startswith(IN_ORDER):
         return Text(printable(f"restored: {says}"), style="cyan")
-    return Text(printable(f"lost when this generation was founded: {says}"), style="red")
+    return Text(printable(f"lost in recovery: {says}"), style="red")
 
 
 def _first_to_end(survey: Survey) -> list[Text]:

@@ -372,11 +372,8 @@ def loss(view: View, side: Side, restored: Restored, source: DataSet | Snapshot)
     until = max([_beaten(view, restored), mine, *logs])
     until = until if until > restored.index else 0
     seconds = age(view, source) if isinstance(source, Snapshot) else None
-    says = f"writes after revision {restored.revision} (raft index {restored.index}) may be lost"
-    if seconds is not None:
-        says += at_most(seconds)
-    if unsure := _unsure(view, restored, source):
-        says += f"; so may up to {unsure} of the writes before it, if another leader had replaced the end of this log"
+    unsure = _unsure(view, restored, source)
+    says = risk(restored.revision, restored.index, seconds, unsure)
     remarks = "".join(f"; {clause}" for clause in _remarks(view, restored, source))
     if isinstance(source, Snapshot) and not until and is_last_word(view, source):
         says = _on_condition(says, likely=not source.voters and not remarks)
@@ -384,13 +381,23 @@ def loss(view: View, side: Side, restored: Restored, source: DataSet | Snapshot)
     return Loss(restored.index, restored.revision, says, until=until, seconds=seconds, unsure=unsure)
 
 
-def _on_condition(risk: str, *, likely: bool) -> str:
+def risk(revision: int, index: int, seconds: float | None = None, unsure: int = 0) -> str:
+    """The sentence of a loss of which no more is known than these numbers, which are those of `Loss`."""
+    says = f"writes after revision {revision} (raft index {index}) may be lost"
+    if seconds is not None:
+        says += at_most(seconds)
+    if unsure:
+        says += f"; so may up to {unsure} of the writes before it, if another leader had replaced the end of this log"
+    return says
+
+
+def _on_condition(says: str, *, likely: bool) -> str:
     """The risk, and when there is none. A crash leaves a snapshot of a member that served, a stop in order mostly one
     of a member that had ended: what is `likely` comes first."""
     proof = "the last has logged this as its final snapshot without a warning, and none has served since"
     if likely:
-        return f"{IN_ORDER}, {proof}; else {risk}"
-    return f"{risk}; after a crash, expect a loss; there is none only if all nodes were stopped in order, {proof}"
+        return f"{IN_ORDER}, {proof}; else {says}"
+    return f"{says}; after a crash, expect a loss; there is none only if all nodes were stopped in order, {proof}"
 
 
 def _remarks(view: View, restored: Restored, source: DataSet | Snapshot) -> Iterator[str]:

@@ -40,6 +40,7 @@ from eco.core.survivors import offered
 from eco.core.upkeep import UNWRITABLE
 from eco.core.view import view_of
 from eco.formats import VERSION, plain
+from eco.status.losses import recounted
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -399,21 +400,14 @@ def lost(o: Observation) -> Loss | None:
     if last is None:
         return None
     since = (instant(last.at) or inf) - LATELY
-    lately = (c for c in reversed(_charters(o)) if c is last or (instant(c.at) or -inf) >= since)
+    lately = [c for c in reversed(_charters(o)) if c is last or (instant(c.at) or -inf) >= since]
     losses = {c.number: c.loss for c in lately if c.loss is not None}
     number = min(losses, key=lambda each: losses[each].revision, default=last.number)
     if number == last.number:
         return last.loss
-    now = f"{last.loss.says}; and" if last.loss is not None else "nothing now, but"
-    between = "".join(_briefly(each, loss) for each, loss in losses.items() if number < each < last.number)
-    says = f"{now} shortly before, {between}by generation {number}: {losses[number].says}"
+    says = recounted((c for c in lately if c.number >= number), last.number)
     seconds = [loss.seconds for each, loss in losses.items() if each >= number and loss.seconds is not None]
     return replace(losses[number], says=says, seconds=sum(seconds) if seconds else None)
-
-
-def _briefly(number: int, loss: Loss) -> str:
-    much = "" if loss.seconds is None else f", up to {loss.seconds:.0f} s of them"
-    return f"by generation {number}: writes after revision {loss.revision}{much}; "
 
 
 def _founding(charter: Charter) -> Founding:

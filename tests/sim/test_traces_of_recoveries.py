@@ -254,8 +254,8 @@ def test_the_loss_of_a_recovery_is_not_hidden_by_that_of_the_next() -> None:
         assert first is not None
         assert second is not None
         assert (shown.revision, shown.seconds) == (first.revision, first.seconds)
-        assert first.says in shown.says
-        assert second.says in shown.says
+        assert shown.says.startswith(f"by generation 2: {first.says}; by generation 3")
+        assert f"after revision {second.revision - second.unsure}" in shown.says
 
     told("abc", story, loses=True)
 

@@ -6,13 +6,15 @@ import re
 import subprocess
 import sys
 from pathlib import Path
+from typing import Any
 
 import pytest
 from msgspec.structs import replace
 from prometheus_client.parser import text_string_to_metric_families
 
 from eco.core.decision import Situation
-from eco.core.model import Cluster, Loss, RegistryView, Running, Stopped, Upkeep
+from eco.core.model import Cluster, Loss, Origin, RegistryView, Running, Stopped, Upkeep
+from eco.core.reseeding import IN_ORDER, risk
 from eco.core.sight import Known, Unknown
 from eco.core.steps import AddSelf
 from eco.status import page
@@ -98,10 +100,49 @@ def test_a_loss_between_the_earliest_and_the_newest_founding_is_told_too() -> No
 
     assert told is not None
     assert told.says == (
-        "nothing now, but shortly before, by generation 5: writes after revision 29; "
-        "by generation 4: writes after revision 19, up to 1800 s of them; by generation 3: a little"
+        "nothing now, but shortly before, by generation 3: a little; "
+        "by generation 4: writes after revision 19, up to 1800 s of them; by generation 5: writes after revision 29"
     )
     assert (told.revision, told.seconds) == (9, 1805.0)
+
+
+def after(*losses: Loss) -> Loss:
+    """What is shown after these, from generation 3 on. Those that tell no seconds went on from a log."""
+    origins = (Origin.SNAPSHOT if loss.seconds else Origin.SURVIVOR for loss in losses)
+    pairs = enumerate(zip(origins, losses, strict=True), 3)
+    charters = tuple(replace(CHARTER, number=number, origin=origin, loss=loss) for number, (origin, loss) in pairs)
+    told = page.lost(reseeded(registry=Known(RegistryView(charters=charters))))
+    assert told is not None
+    return told
+
+
+def doubt(revision: int, unsure: int = 0) -> Loss:
+    return Loss(7, revision, risk(revision, 7, unsure=unsure), unsure=unsure)
+
+
+def test_a_loss_that_is_known_leads_and_mere_doubts_share_one_clause() -> None:
+    known = Loss(7, 39, "much", until=18, seconds=90.0)
+
+    told = after(doubt(9), Loss(7, 19, "perhaps", seconds=60.0), doubt(29, unsure=2), known, doubt(49))
+
+    assert told.says == (
+        "by generation 6: much; by generation 4: writes after revision 19, up to 60 s of them; by generations 3, 5 and "
+        "7, from a surviving log: only what the lost disks alone held, if anything (after revision 9, 27 and 49)"
+    )
+    assert (told.revision, told.seconds) == (9, 150.0)
+
+
+@pytest.mark.parametrize("more", [{"until": 9}, {"says": f"{doubt(19).says}; so is all of generation 2"}])
+def test_a_recovery_from_a_log_of_which_more_is_known_is_no_mere_doubt(more: dict[str, Any]) -> None:
+    loss = replace(doubt(19), **more)
+
+    assert after(doubt(9), loss, doubt(29)).says.startswith(f"by generation 4: {loss.says}; by generations 3 and 5, ")
+
+
+def test_a_stop_in_order_does_not_lead_where_another_recovery_may_have_lost_more() -> None:
+    told = after(Loss(7, 9, IN_ORDER, seconds=60.0), Loss(7, 19, "after a crash", seconds=60.0))
+
+    assert told.says == f"by generation 4: after a crash; by generation 3: {IN_ORDER}"
 
 
 def test_the_lost_window_is_measured_as_far_as_anybody_can_tell() -> None:
