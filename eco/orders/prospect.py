@@ -20,6 +20,7 @@ from eco.core.model import MEMBER, SKIPPED, ArchiveView, Charter, DataSet, Holdi
 from eco.core.seeding import listed
 from eco.core.sight import Known, Sight, Unknown
 from eco.core.view import LOST, Evidence, View, former_member
+from eco.orders.forgone import forgone
 from eco.orders.losses import ONLY_BACKUPS, barred, begins_empty, loss
 
 if TYPE_CHECKING:
@@ -110,11 +111,16 @@ def prospect(o: Observation, policy: Policy, order: Order | None = None) -> Pros
         breach=breach,
         obstacle="" if adopted else obstacle,
         source=adopted or _source(ordered, source),
-        loss=ONLY_BACKUPS if adopted else loss(ordered, source, _remembered(ordered)),
+        loss=ONLY_BACKUPS if adopted else _cost(ordered, source),
         remedies=_remedies(ordered, source) if obstacle or not breach else (),
         orders=ordered.orders,
         replaced=_replaced(ordered),
     )
+
+
+def _cost(view: View, source: DataSet | Snapshot | None) -> str:
+    memory = _remembered(view)
+    return "; ".join(filter(None, (loss(view, source, memory), forgone(view, memory))))
 
 
 def _adopted(view: View) -> str:

@@ -7,9 +7,26 @@ from typing import TYPE_CHECKING
 
 import pytest
 
+from eco.cli.recover.command import consider
+from eco.core.model import Presence
+from eco.core.policy import Policy
 from eco.core.view import View
+from eco.orders.prospect import prospect
+from eco.orders.wishes import Wish
 from eco.sim.stage import healthy
-from tests.sim.stories import AVAILABLE, LONG, WELL, destroy, founded, generations, lasting_learner, leave_only, told
+from tests.sim.stories import (
+    AVAILABLE,
+    LONG,
+    WELL,
+    destroy,
+    founded,
+    generations,
+    isolate,
+    lasting_learner,
+    leave_only,
+    told,
+)
+from tests.sim.test_members_off_the_record import ahead_of_the_survivor
 from tests.sim.test_removed_members import kept, removed
 from tests.sim.test_restored_stores import looked, recover
 from tests.sim.test_takeovers import take_over
@@ -166,6 +183,48 @@ def test_the_wait_ends(role: str, end: str) -> None:
             await recover(stage, "n")
 
         await stage.until(founded(2), 60, "recovered")
+
+    told("abc", story, loses=True)
+
+
+async def dry_run(stage: Stage, name: str) -> str:
+    """The loss that `eco recover --yes --dry-run` shows on this machine."""
+    return consider(await looked(stage, name), Wish(), Policy(), yes=True)[0].loss
+
+
+@ROLES
+@pytest.mark.parametrize("how", ["not listed", "leaving", "gone"])
+def test_the_dry_run_of_an_order_names_it_where_that_gives_it_up(role: str, how: str) -> None:
+    async def story(stage: Stage) -> None:
+        last = await left_alone(stage, role)
+        stage.machines["n"].set_paused(paused=True)
+        if how == "leaving":
+            last.presence = Presence.LEAVING
+        else:
+            stage.take_away(last.name, gone=how == "gone")
+        await stage.for_seconds(60)
+
+        assert (f"the order also gives up {last.name}, whose disk" in await dry_run(stage, "n")) is (how != "gone")
+        assert "gives up" not in prospect(await looked(stage, "n"), Policy()).loss
+
+        stage.machines["n"].set_paused(paused=False)
+        await recover(stage, "n")
+        await stage.until(founded(2), WELL, "recovered")
+
+    told("abc", story, loses=True)
+
+
+def test_so_it_names_one_that_has_told_of_the_best_log_and_is_not_listed_any_more() -> None:
+    async def story(stage: Stage) -> None:
+        learner, behind = await ahead_of_the_survivor(stage)
+        learner.listed = False
+        isolate(stage, learner.name)
+        await stage.for_seconds(300)
+
+        assert f"the order also gives up {learner.name}, whose disk" in await dry_run(stage, behind.name)
+
+        await recover(stage, behind.name)
+        await stage.until(founded(2), WELL, "recovered")
 
     told("abc", story, loses=True)
 
