@@ -394,19 +394,20 @@ def _charters(o: Observation) -> tuple[Charter, ...]:
 
 def lost(o: Observation) -> Loss | None:
     """What the newest founding may have lost; or one of the hour before it, which nobody may have noticed yet, where
-    that loss begins earlier. Its sentence names every loss since, and its seconds add theirs: a later one may be the
-    greater."""
+    that loss begins earlier. Its sentence names every loss since. Its seconds are those of all that tell any: a later
+    one may be the greater, and one that reaches back into an earlier generation tells none."""
     last = newest(o)
     if last is None:
         return None
     since = (instant(last.at) or inf) - LATELY
     lately = [c for c in reversed(_charters(o)) if c is last or (instant(c.at) or -inf) >= since]
     losses = {c.number: c.loss for c in lately if c.loss is not None}
-    number = min(losses, key=lambda each: losses[each].revision, default=last.number)
-    if number == last.number:
-        return last.loss
-    says = recounted((c for c in lately if c.number >= number), last.number)
-    seconds = [loss.seconds for each, loss in losses.items() if each >= number and loss.seconds is not None]
+    if not losses:
+        return None
+    number = min(losses, key=lambda each: losses[each].revision)
+    later = (c for c in lately if c.number >= number)
+    says = losses[number].says if number == last.number else recounted(later, last.number)
+    seconds = [loss.seconds for loss in losses.values() if loss.seconds is not None]
     return replace(losses[number], says=says, seconds=sum(seconds) if seconds else None)
 
 

@@ -145,6 +145,12 @@ def test_a_stop_in_order_does_not_lead_where_another_recovery_may_have_lost_more
     assert told.says == f"by generation 4: after a crash; by generation 3: {IN_ORDER}"
 
 
+def test_the_seconds_of_a_loss_stay_when_the_same_snapshot_is_restored_again() -> None:
+    told = after(Loss(7, 9, "much", seconds=1800.0), Loss(7, 9, "that, and all of generation 3"))
+
+    assert (told.says, told.seconds) == ("that, and all of generation 3", 1800.0)
+
+
 def test_the_lost_window_is_measured_as_far_as_anybody_can_tell() -> None:
     metrics = measured(reseeded())
     assert value(metrics, "eco_generation") == 3
