@@ -21,6 +21,7 @@ from eco.core.outsiders import (
     is_witness,
     last_learners,
     late_learners,
+    leavers,
     left_out,
     off_their_volumes,
     strangers,
@@ -255,7 +256,7 @@ def _unheard(view: View, memory: Memory, policy: Policy) -> str:
     a learner is awaited as a voter is, unless the frozen logs prove that it has nothing more."""
     silent, waited = strangers(view), leaderless(view, memory)
     known = last_learners(view, memory.cautions.last_learners)
-    unheard = {*silent, *_leavers(view)} - (view.inspected - off_their_volumes(view, known))
+    unheard = {*silent, *leavers(view)} - (view.inspected - off_their_volumes(view, known))
     unheard |= left_out(view, known)
     learners = sorted({v.name for v in known} & unheard)
     if learners and _may_gain(view, memory, policy):
@@ -266,15 +267,6 @@ def _unheard(view: View, memory: Memory, policy: Policy) -> str:
     if not silent or left <= 0:
         return ""
     return _forgotten(view, memory) or f"awaiting {listed(silent)}, which may hold data, for {left:.0f} s more"
-
-
-def _leavers(view: View) -> set[str]:
-    """Who is being taken away, and is silent, or no voter and without data: its volume may be late. An order cannot
-    name them: any gives them up."""
-    leaving = {name for name, said in view.listing.items() if said is Presence.LEAVING and not view.orders}
-    held = {view.o.me: view.holding} | {name: report.holding for name, report in view.reports.items()}
-    known = {s.holder for s in data_sets(view)} | {v.name for voters in view.voter_sets for v in voters}
-    return leaving - {name for name, holding in held.items() if holding.is_something or name in known}
 
 
 def _may_gain(view: View, memory: Memory, policy: Policy) -> bool:
@@ -292,7 +284,7 @@ def _removed(view: View, memory: Memory, policy: Policy) -> str:
     names = removed_since(view, generation)
     who = "which was removed" if generation == view.newest else "which was removed or a learner"
     if not names and (gap := _gap(view, generation)):
-        names = sorted({*strangers(view), *_leavers(view)} - {view.o.me} | unmounted(view))
+        names = sorted({*strangers(view), *leavers(view)} - {view.o.me} | unmounted(view))
         who = f"which may have been a voter ({gap})"
     if not names:
         return ""

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING
 from eco.core.apart import strays
 from eco.core.model import Medium, Presence
 from eco.core.seeding import excused
-from eco.core.survivors import removals
+from eco.core.survivors import data_sets, removals
 from eco.core.view import Evidence, View
 
 if TYPE_CHECKING:
@@ -29,6 +29,15 @@ def strangers(view: View) -> list[str]:
     known = there | view.inspected | excused(view)
     instances = view.group.instances if view.group else ()
     return [i.name for i in instances if i.presence is Presence.PRESENT and i.name not in known]
+
+
+def leavers(view: View) -> set[str]:
+    """Who is being taken away, and is silent, or no voter and without data: its volume may be late. An order cannot
+    name them: any gives them up."""
+    leaving = {name for name, said in view.listing.items() if said is Presence.LEAVING and not view.orders}
+    held = {view.o.me: view.holding} | {name: report.holding for name, report in view.reports.items()}
+    known = {s.holder for s in data_sets(view)} | {v.name for voters in view.voter_sets for v in voters}
+    return leaving - {name for name, holding in held.items() if holding.is_something or name in known}
 
 
 def unmounted(view: View) -> set[str]:

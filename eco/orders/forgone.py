@@ -11,7 +11,6 @@ from typing import TYPE_CHECKING
 from msgspec.structs import replace
 
 from eco.core import claims, outsiders, survivors
-from eco.core.model import Presence
 from eco.core.seeding import listed
 from eco.core.sight import Known
 from eco.core.view import View
@@ -39,14 +38,12 @@ def _awaited(view: View, memory: Memory) -> set[str]:
     if not any(order.accept_data_loss for order in view.orders):
         more = {s.holder for s in memory.cautions.offered if source is None or survivors.beyond(s, source)}
         names |= {name for name in more if claims.awaited_for(view, {name})}
-    return names if view.orders else names | _leavers(view, learners)
+    return names | _leavers(view, learners)
 
 
 def _leavers(view: View, learners: tuple[Voter, ...]) -> set[str]:
     """Who is being taken away, has shown no data, and was a learner; or anything, where the records may not tell."""
-    known = {name for name, report in view.reports.items() if report.holding.is_something}
-    known |= {s.holder for s in survivors.data_sets(view)} | {v.name for voters in view.voter_sets for v in voters}
-    leaving = {name for name, said in view.listing.items() if said is Presence.LEAVING} - known
+    leaving = outsiders.leavers(view)
     if view.records_lag or (view.registry is not None and view.registry.illegible):
         return leaving
     seen = view.inspected - outsiders.off_their_volumes(view, learners)

@@ -1068,7 +1068,7 @@ FOUND = (
     mutant(
         "found: a learner that is taken away is not awaited",
         "eco/core/claims.py",
-        "{*silent, *_leavers(view)}",
+        "{*silent, *leavers(view)}",
         "{*silent}",
         "tests/sim/test_members_off_the_record.py::test_a_learner_that_reboots_is_awaited_where_the_logs_prove_nothing",
     ),
