@@ -1116,7 +1116,7 @@ FOUND = (
     ),
     mutant(
         "found: no order ends the wait for a learner that is taken away",
-        "eco/core/claims.py",
+        "eco/core/outsiders.py",
         "Presence.LEAVING and not view.orders}",
         "Presence.LEAVING}",
         "tests/sim/test_members_off_the_record.py::test_an_order_ends_the_wait_for_a_learner_that_was_being_taken_away",
