@@ -50,6 +50,8 @@ from eco.core.survivors import (
 from eco.core.view import Evidence, View
 
 if TYPE_CHECKING:
+    from collections.abc import Iterable
+
     from eco.core.decision import Memory
     from eco.core.model import Voter
     from eco.core.policy import Policy
@@ -261,7 +263,7 @@ def _unheard(view: View, memory: Memory, policy: Policy) -> str:
     learners = sorted({v.name for v in known} & unheard)
     if learners and _may_gain(view, memory, policy):
         order = f"--lost {learners[0]}" if learners[0] in silent else "--yes"
-        doubt = f"whose log may be the longest, as it was a learner{_whereabouts(view, learners[0])}"
+        doubt = f"whose log may be the longest, as it was a learner{_whereabouts(view, learners[0], known)}"
         return f"awaiting {listed(learners)}, {doubt}; or say that it is lost: eco recover {order}"
     left = policy.leaderless + policy.gather_patience - waited
     if not silent or left <= 0:
@@ -288,15 +290,18 @@ def _removed(view: View, memory: Memory, policy: Policy) -> str:
         who = f"which may have been a voter ({gap})"
     if not names:
         return ""
-    doubt = f"{who}, and whose disk may hold more than is here: start it on that disk{_whereabouts(view, names[0])}"
+    where = _whereabouts(view, names[0], [v for _, v in view.former_since(0)])
+    doubt = f"{who}, and whose disk may hold more than is here: start it on that disk{where}"
     way_out = f"--lost {names[0]}" if view.presence(names[0]) is Presence.PRESENT else "--yes"
     return f"awaiting {listed(names)}, {doubt}; or go on without: eco recover {way_out}"
 
 
-def _whereabouts(view: View, name: str) -> str:
+def _whereabouts(view: View, name: str, records: Iterable[Voter]) -> str:
     """The aside that says why an instance is awaited that is not listed; "" for one that is."""
     if view.group is None or view.presence(name) is not None:
         return ""
+    if any(v.name == name and view.is_left_on_a_share(v) for v in records):
+        return f" ({ON_A_SHARE})"
     if view.group.partial:
         return f" (it is awaited while the provider knows less than it could: {view.group.partial})"
     if volumes := view.group.kept.get(name):

@@ -75,10 +75,11 @@ def left_out(view: View, members: Collection[Voter]) -> set[str]:
 
 def is_left_out(view: View, member: Voter) -> bool:
     """Whether its instance is not listed, and the provider has yet to tell what became of its disk: it knows less than
-    it could, or follows the volumes that the record names. No order can name such a one: any gives it up."""
+    it could, or follows the volumes that the record names; or that disk is a share, and outlives it. No order can name
+    such a one: any gives it up."""
     if view.group is None or view.presence(member.name) is not None or view.orders:
         return False
-    will_tell = view.group.partial != "" or member.attached != ()
+    will_tell = view.group.partial != "" or member.attached != () or view.is_left_on_a_share(member)
     unknown = view.evidence(member) is Evidence.UNKNOWN and not _has_moved(view, member)
     return will_tell and unknown and not view.deleted(member)
 

@@ -3504,4 +3504,18 @@ FOUND = (
         "{voter.name: voter for voter in voters}.values()",
         "tests/core/test_news.py::test_a_provider_hears_of_every_volume_of_an_instance_that_was_a_member_more_than_once",
     ),
+    mutant(
+        "found: a copy passes for the data on a share",
+        "eco/core/view/instances.py",
+        " and _place(volume) == _place(voter.volume)",
+        "",
+        "tests/sim/test_data_on_a_share.py::test_a_copy_of_it_does_not_end_the_wait",
+    ),
+    mutant(
+        "found: a learner on a share is awaited only for the volumes of its instance",
+        "eco/core/outsiders.py",
+        " or view.is_left_on_a_share(member)",
+        "",
+        "tests/sim/test_data_on_a_share.py::test_so_is_that_of_who_is_no_voter[learner-without]",
+    ),
 )

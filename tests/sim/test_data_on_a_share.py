@@ -2,16 +2,15 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
+from dataclasses import replace
+
+import pytest
 
 from eco.sim.disk import Volume
-from eco.sim.stage import healthy
-from tests.sim.stories import LONG, WELL, destroy, founded, generations, leave_only, told
-from tests.sim.test_removed_members import kept
+from eco.sim.stage import Stage, healthy
+from tests.sim.stories import LONG, SEED, WELL, destroy, founded, generations, lasting_learner, leave_only, played, told
+from tests.sim.test_removed_members import kept, removed
 from tests.sim.test_restored_stores import recover
-
-if TYPE_CHECKING:
-    from eco.sim.stage import Stage
 
 SHARE = "nfs4=filer:/etcd,path=/c"
 
@@ -43,12 +42,69 @@ def test_it_is_awaited_and_gone_on_from_on_another_instance() -> None:
 
         stage.provider.desired, share = 2, stage.away.pop(SHARE)
         stage.add("o", share).start_agent()
-        await stage.for_seconds(60)
-        await recover(stage, "n", "c")
 
         await kept(stage, share)
 
     told("ab", story)
+
+
+def test_it_is_known_again_although_another_machine_has_mounted_it() -> None:
+    async def story(stage: Stage) -> None:
+        await awaited(stage)
+
+        stage.provider.desired, share = 2, replace(stage.away.pop(SHARE), id=f"{SHARE},machine=0123456789ab")
+        stage.add("o", share).start_agent()
+
+        await kept(stage, share)
+
+    told("ab", story)
+
+
+def test_a_copy_of_it_does_not_end_the_wait() -> None:
+    async def story(stage: Stage) -> None:
+        await awaited(stage)
+
+        stage.provider.desired = 2
+        stage.add("o", replace(stage.away[SHARE], id="nfs4=filer:/etcd,path=/copy")).start_agent()
+        await stage.for_seconds(LONG)
+
+        assert generations(stage) == [1]
+
+    told("ab", story)
+
+
+@pytest.mark.parametrize("attaches", [True, False], ids=["with a root volume", "without"])
+@pytest.mark.parametrize("role", ["learner", "removed"])
+def test_so_is_that_of_who_is_no_voter(role: str, *, attaches: bool) -> None:
+    async def story(stage: Stage) -> None:
+        stage.provider.attaches, share = attaches, Volume(SHARE)
+        stage.away["v-d"] = share
+        if role == "learner":
+            await stage.for_seconds(60)
+            await lasting_learner(stage)
+            await stage.for_seconds(20)
+            await leave_only(stage, "d")
+            stage.store.recover()
+        else:
+            await stage.for_seconds(60)
+            stage.provider.desired = 3
+            stage.add("d").start_agent()
+            await stage.until(healthy("abd"), WELL, "grown")
+            await removed(stage, "d")
+            destroy(stage, "ab")
+        stage.take_away("d", gone=True, kept=True)
+        stage.provider.desired = 1
+        stage.add("n").start_agent()
+        await stage.for_seconds(LONG)
+        assert generations(stage) == [1]
+        assert all(words in stage.scene() for words in ("awaiting d, ", "its data lies on a share"))
+
+        stage.provider.desired = 2
+        stage.add("o", stage.away.pop(SHARE)).start_agent()
+
+        await kept(stage, share)
+
+    told("abc" if role == "learner" else "ab", story, loses=True)
 
 
 def test_an_order_ends_the_wait() -> None:
@@ -85,3 +141,30 @@ def test_a_quorum_replaces_its_member_unasked() -> None:
         await stage.until(healthy("abd"), 2 * LONG, "replaced")
 
     told("ab", story)
+
+
+@pytest.mark.parametrize("end", ["mounted", "order"])
+def test_a_group_that_has_all_its_data_on_shares_comes_back(end: str) -> None:
+    stage = Stage(SEED, "")
+    shares = {heir: Volume(f"nfs4=filer:/etcd,path=/{heir}") for heir in "nop"}
+
+    async def story() -> None:
+        stage.provider.desired = 3
+        for name, share in zip("abc", shares.values(), strict=True):
+            stage.add(name, share).start_agent()
+        await stage.until(healthy("abc"), WELL, "born")
+        await stage.for_seconds(100)
+        for name in "abc":
+            stage.take_away(name, gone=True, kept=end == "mounted" or name == "a")
+
+        for heir, share in shares.items():
+            stage.add(heir, stage.away.pop(share.id, None)).start_agent()
+            await stage.for_seconds(LONG)
+        if end == "order":
+            assert generations(stage) == [1]
+            assert "ask eco recover" in stage.scene()
+            await recover(stage, "n", "b", "c")
+
+        await stage.until(healthy("nop"), WELL, "well")
+
+    played(stage, story, loses=end == "order")

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from functools import cached_property
 
-from eco.core.model import Instance, Medium, Presence, Voter
+from eco.core.model import Data, Instance, Medium, Presence, Voter
 from eco.core.quorum import majority
 from eco.core.view.facts import Facts
 
@@ -37,9 +37,19 @@ class Instances(Facts):
 
     def is_left_on_a_share(self, voter: Voter) -> bool:
         """Whether a cloud has ended this voter's instance, and its data lay on a network file system, which does not
-        end with it. A share is `host:/path` (fstab(5))."""
+        end with it, and which no other node has taken up. A share is `host:/path` (fstab(5))."""
         ended = self.group is not None and not self.group.operated and voter.name in self.group.gone
-        return ended and ":/" in voter.volume.partition(",path=")[0]
+        return ended and ":/" in voter.volume.partition(",path=")[0] and not self._is_taken_up(voter)
+
+    def _is_taken_up(self, voter: Voter) -> bool:
+        """Whether a node tells of this member's data in the very place where it lay: a copy may be older. While the
+        provider knows less than it could, a node tells the volume of its stamp, which a copy has, too."""
+        if self.group is None or self.group.partial or not voter.member_id:
+            return False
+        held = [(r.member_id, r.volume) for r in self.reports.values() if r.holding.is_something]
+        if self.disk is not None and self.disk.data is not Data.ABSENT:
+            held.append((self.disk.member_id, self.my_volume))
+        return any(whose == voter.member_id and _place(volume) == _place(voter.volume) for whose, volume in held)
 
     def written_off(self, name: str, *, vouched: bool = True) -> bool:
         """Whether it states that of the instance of this name."""
@@ -110,6 +120,11 @@ class Instances(Facts):
             if any(url.split("://", 1)[-1] == authority(instance) for url in peer_urls):
                 return instance
         return None
+
+
+def _place(volume: str) -> str:
+    """A volume identity without what tells one machine from another (`eco.etcd.volume`)."""
+    return volume.partition(",machine=")[0]
 
 
 def authority(instance: Instance) -> str:
