@@ -100,7 +100,9 @@ class FileStore:
     def parse(cls, settings: Mapping[str, object], base: Path) -> tuple[FileStore | None, tuple[Problem, ...]]:
         """As `eco.ports.Store.parse`; the one setting is `dir`."""
         form = Form("snapshot", settings, ("dir",))
-        directory = form.text("dir", str.isprintable, "write a directory that every node mounts, such as /mnt/eco")
+        directory = form.text(
+            "dir", str.isprintable, "write a directory on a share of all nodes, such as /mnt/shared/eco"
+        )
         return (None, tuple(form.problems)) if form.problems else (cls(base / directory), ())
 
     async def create(self, key: str, data: bytes) -> bool:

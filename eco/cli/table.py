@@ -46,7 +46,7 @@ def picture(survey: Survey) -> RenderableType:
 
 def _loss(says: str) -> Text:
     if says.startswith(IN_ORDER):
-        return Text(printable(f"restored: {says}"), style="cyan")
+        return Text(printable(f"restored: {says}"), style="yellow")
     return Text(printable(f"lost in recovery: {says}"), style="red")
 
 

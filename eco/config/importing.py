@@ -27,7 +27,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping, Sequence
     from pathlib import Path
 
-SHARED = "/mnt/eco"
+SHARED = "/mnt/shared/eco"
 """Stands for the directory that only the operator can choose."""
 
 _TRUE = {"1", "t", "T", "true", "True", "TRUE", "yes", "on"}
@@ -100,7 +100,7 @@ class _Translation:
 
     def _header(self) -> str:
         decide = [
-            f"eco.snapshot.dir: {SHARED} stands for a directory that every node mounts; eco's records lie in it.",
+            f"eco.snapshot.dir: {SHARED} stands for a directory that every node mounts; make it, for eco's records.",
             "eco.cluster: another name, if another cluster shares that directory.",
             *self.decide,
             *self.found.changed,

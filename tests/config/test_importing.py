@@ -198,7 +198,7 @@ def test_everything_left_out_is_named_with_its_reason() -> None:
 def test_what_the_operator_must_decide_is_asked() -> None:
     said = comments(LINE)
 
-    assert said[0].startswith("eco.snapshot.dir: /mnt/eco stands for a directory that every node mounts")
+    assert said[0].startswith("eco.snapshot.dir: /mnt/shared/eco stands for a directory that every node mounts")
     assert any(line.startswith("eco.asg.instances: compare them with etcdctl member list") for line in said)
     assert said[-1].startswith("Change over one node at a time")
 

@@ -223,7 +223,7 @@ eco:
         "eco.etcd.backend-quota: is given twice, in lines 7 and 9; keep one",
         "eco.etcd.backend-quota: 2GB — is not a size; write 2Gi",
         *[each for each in said if each.startswith("eco.asg.")],
-        "eco.snapshot.dir: write a directory that every node mounts, such as /mnt/eco",
+        "eco.snapshot.dir: write a directory on a share of all nodes, such as /mnt/shared/eco",
         'eco.snapshot.interval: 30 — "30" has no unit; write 30m',
         "eco.log.format: xml — write one of auto, json, text",
     ]

@@ -550,14 +550,14 @@ def test_everything_wrong_with_the_settings_is_told_at_once() -> None:
     assert [str(problem) for problem in problems] == [
         "snapshot.bucket: b — there is no such setting here; there are dir",
         "snapshot.prefix: <list> — there is no such setting here; there are dir",
-        "snapshot.dir: 7 — write a directory that every node mounts, such as /mnt/eco",
+        "snapshot.dir: 7 — write a directory on a share of all nodes, such as /mnt/shared/eco",
     ]
 
 
 def test_a_missing_directory_is_asked_for() -> None:
     _, problems = FileStore.parse({}, Path("/etc"))
     assert [str(problem) for problem in problems] == [
-        "snapshot.dir: write a directory that every node mounts, such as /mnt/eco"
+        "snapshot.dir: write a directory on a share of all nodes, such as /mnt/shared/eco"
     ]
 
 
