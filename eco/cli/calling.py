@@ -30,7 +30,8 @@ def as_the_node(config: Config) -> SSLContext | None:
     except OSError as fault:
         raise Refused(f"{home} cannot be read ({fault.strerror}): run this as root, or as the agent's user") from fault
     if not trusted or not readable:
-        raise Unavailable(f"this node has no certificate in {home} yet: start its agent with this configuration")
+        cure = "start its agent with this configuration; if that runs, its log and eco doctor say what it waits for"
+        raise Unavailable(f"this node has no certificate in {home} yet: {cure}")
     return contexts.client(home / "node.pem", "".join(trusted))
 
 

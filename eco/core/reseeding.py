@@ -72,8 +72,12 @@ if TYPE_CHECKING:
 UNHEARD = 60.0
 """Seconds between two signs of life in the registry, at most: how much later than the last of them the end may be."""
 
-IN_ORDER = "nothing is lost if all nodes were stopped in order"
+_ORDERLY = "all nodes were stopped in order while they served"
+IN_ORDER = f"nothing is lost if {_ORDERLY}"
 """How the sentence of a loss begins where that is what the store looks like."""
+
+GIVEN_UP = "may hold more, and was given up: see eco/old/ there"
+"""What it says of a log that could not be gone on from."""
 
 
 # ---------------------------------------------------------------- is it a case for it?
@@ -397,7 +401,7 @@ def _on_condition(says: str, *, likely: bool) -> str:
     proof = "the last has logged this as its final snapshot without a warning, and none has served since"
     if likely:
         return f"{IN_ORDER}, {proof}; else {says}"
-    return f"{says}; after a crash, expect a loss; there is none only if all nodes were stopped in order, {proof}"
+    return f"{says}; after a crash, expect a loss; there is none only if {_ORDERLY}, {proof}"
 
 
 def _remarks(view: View, restored: Restored, source: DataSet | Snapshot) -> Iterator[str]:
@@ -409,7 +413,7 @@ def _remarks(view: View, restored: Restored, source: DataSet | Snapshot) -> Iter
     if restored.dropped:
         yield restored.dropped
     if holders := _abandoned(view, source):
-        yield f"the log of {listed(holders)} may hold more, and was given up: see eco/old/ there"
+        yield f"the log of {listed(holders)} {GIVEN_UP}"
     archive = archive_of(view) if isinstance(source, Snapshot) else None
     if archive and (passed := _passed_over(view, archive, source)):
         yield f"passed over, as they cannot be restored from: {', '.join(passed)}"

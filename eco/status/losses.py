@@ -8,7 +8,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from eco.core.model import Origin
-from eco.core.reseeding import IN_ORDER, risk
+from eco.core.reseeding import GIVEN_UP, IN_ORDER, risk
 from eco.core.seeding import listed
 
 if TYPE_CHECKING:
@@ -19,12 +19,12 @@ if TYPE_CHECKING:
 
 def recounted(charters: Iterable[Charter], newest: int) -> str:
     """What these foundings may have lost. The gravest, the earliest and that of the generation `newest` are told in
-    full, unless they are mere doubts."""
+    full, unless they are mere doubts; so is one that names a log in which the writes may still be."""
     lossy = [(c.number, c.origin, c.loss) for c in charters if c.loss is not None]
     losses = {number: loss for number, _, loss in lossy}
     doubts = {number: loss for number, origin, loss in lossy if _is_mere_doubt(origin, loss)}
     grave = sorted(losses.keys() - doubts.keys(), key=lambda each: (_rank(losses[each]), each))
-    full = {*grave[:1], min(losses), newest}
+    full = {*grave[:1], min(losses), newest, *(each for each in grave if GIVEN_UP in losses[each].says)}
     clauses = [f"by generation {n}: {losses[n].says if n in full else _briefly(losses[n])}" for n in grave]
     said = "; ".join([*clauses, _together(doubts)] if doubts else clauses)
     return said if newest in losses else f"nothing now, but shortly before, {said}"
@@ -45,7 +45,8 @@ def _rank(loss: Loss) -> int:
 
 def _briefly(loss: Loss) -> str:
     much = "" if loss.seconds is None else f", up to {loss.seconds:.0f} s of them"
-    return f"writes after revision {loss.revision}{much}"
+    unless = f"{IN_ORDER}, else " if loss.says.startswith(IN_ORDER) else ""
+    return f"{unless}writes after revision {loss.revision}{much}"
 
 
 def _together(doubts: Mapping[int, Loss]) -> str:

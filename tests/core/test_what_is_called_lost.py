@@ -33,7 +33,7 @@ def said(source: Snapshot = LAST, archive: ArchiveView = ARCHIVE, alive: Beat = 
 def test_where_no_later_write_is_known_of_the_condition_is_told() -> None:
     """The risk comes first: a crash just after a snapshot leaves the same traces as a stop in order."""
     assert said().startswith("writes after revision 40 (raft index 50) may be lost")
-    assert "only if all nodes were stopped in order, the last has logged this as its final snapshot" in said()
+    assert "only if all nodes were stopped in order while they served, the last has logged this" in said()
 
 
 def test_the_condition_comes_first_where_the_snapshot_is_of_an_etcd_that_had_ended() -> None:

@@ -14,7 +14,7 @@ from prometheus_client.parser import text_string_to_metric_families
 
 from eco.core.decision import Situation
 from eco.core.model import Cluster, Loss, Origin, RegistryView, Running, Stopped, Upkeep
-from eco.core.reseeding import IN_ORDER, risk
+from eco.core.reseeding import GIVEN_UP, IN_ORDER, risk
 from eco.core.sight import Known, Unknown
 from eco.core.steps import AddSelf
 from eco.status import page
@@ -143,6 +143,16 @@ def test_a_stop_in_order_does_not_lead_where_another_recovery_may_have_lost_more
     told = after(Loss(7, 9, IN_ORDER, seconds=60.0), Loss(7, 19, "after a crash", seconds=60.0))
 
     assert told.says == f"by generation 4: after a crash; by generation 3: {IN_ORDER}"
+
+
+def test_a_loss_that_is_told_briefly_keeps_its_condition_and_the_log_that_was_given_up() -> None:
+    log = f"perhaps; the log of c {GIVEN_UP}"
+    losses = ((9, "first"), (19, f"{IN_ORDER}, and so on"), (29, log), (39, "last"))
+
+    told = after(*(Loss(7, revision, says, seconds=60.0) for revision, says in losses))
+
+    assert f"by generation 5: {log};" in told.says
+    assert told.says.endswith(f"by generation 4: {IN_ORDER}, else writes after revision 19, up to 60 s of them")
 
 
 def test_the_seconds_of_a_loss_stay_when_the_same_snapshot_is_restored_again() -> None:
