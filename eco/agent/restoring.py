@@ -446,11 +446,12 @@ class Restoring:
         """The log, gone on from the snapshot that takes it furthest; None where it is best left at the entry `kept`.
 
         Unless that is its end, raises `Unavailable` instead while a better may come: the job's loan, one that was
-        not to be had, or one in the place of a rotten one. A lender's log is asked for only once all were tried.
+        not to be had, or one in the place of a rotten one. A lender's log is asked for only once all were tried. None
+        is better where etcd dies of the entry after `kept` on another node's database, too.
         """
         if job.spares is None:
             raise Unavailable("its log does not go on from its database, and the snapshots are not known yet")
-        best, missed, loan = None, None, job.loan
+        best, missed, loan, own = None, None, job.loan, kept
         for snapshot in job.spares:
             try:
                 spare = await self._spare(snapshot, place)
@@ -462,8 +463,9 @@ class Restoring:
             except Corrupt as fault:
                 _logger.warning("%s does not go on from %s: %s", member, snapshot.key, fault)
             else:
-                loan = None if job.outruns_lenders(extracted) else loan
-                spent = extracted.spent and not (loan or missed)
+                deadly = _dies_after(own, extracted) and snapshot.by != job.name
+                loan = None if deadly or job.outruns_lenders(extracted) else loan
+                spent = (deadly or extracted.spent) and not (loan or missed)
                 if extracted.kept >= kept and (spent or extracted.is_all):
                     return extracted
                 if extracted.kept > kept:
@@ -528,6 +530,12 @@ async def streamed(database: Path) -> AsyncGenerator[bytes]:
 def _is_beyond(snapshot: Snapshot, entry: tuple[int, int]) -> bool:
     """By term and index; one of etcd 3.4, which tells no term, by the index alone."""
     return (snapshot.term or entry[0], snapshot.consistent_index) > entry
+
+
+def _dies_after(entry: tuple[int, int], extracted: extract.Extracted) -> bool:
+    from eco.etcd.extract import How  # noqa: PLC0415 - as the tools
+
+    return extracted.how is How.PART and extracted.kept == entry
 
 
 def _is_io_error(fault: Exception) -> bool:

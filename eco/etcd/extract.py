@@ -210,7 +210,9 @@ class _Work(Struct, frozen=True):
         held = self.database.consistent_index
         faults: dict[str, None] = {}
         index, reached, roomy = log.last_index, held, replace(self, applying=self.applying.with_room())
-        while index > held:
+        # That etcd runs on a spare, up to its own last entry, shows that it has died of the next one, not of the spare.
+        least = held if self.is_spare and not self.damage else held + 1
+        while index >= least:
             term = await in_thread("reading the log", self._term_at, log, index)  # a salvaged log goes with the copy
             # Should etcd's newest snapshot be broken, it takes an older one, if the log goes back to that; else one is
             # made of the database.
@@ -273,7 +275,7 @@ class _Work(Struct, frozen=True):
         self.progress("apply", 0.0)
         await replay(
             home,
-            index,
+            index if index > self.database.consistent_index else 0,  # an etcd that applies nothing tells no index
             binaries=self.binaries,
             applying=self.applying,
             progress=lambda reached: self.progress("apply", min(1.0, reached / index)),

@@ -237,7 +237,8 @@ def test_an_order_leads_past_an_entry_that_every_etcd_dies_of(new_fleet: Callabl
     node.etcd.put("before", "x")
     with pytest.raises(NoAnswerError):
         node.etcd.call("auth/role/add", {"name": "r" * 40_000})
-    eventually(lambda: re.search(r"next try in \d\d s", node.because), 60, "long pauses between starts")
+    nodes = fleet.nodes.values()  # one that has not written down that the entry is committed lives on, alone
+    eventually(lambda: any(re.search(r"next try in \d\d s", n.because) for n in nodes), 60, "long pauses")
 
     ordered = recover(node, "--yes")
 

@@ -764,6 +764,18 @@ async def test_a_tail_that_etcd_dies_of_is_dropped_and_reported(each: Bench) -> 
     assert "etcd cannot apply the log" in extracted.because
 
 
+async def test_another_database_that_ends_just_before_a_deadly_entry_tells_that_etcd_dies_of_it(each: Bench) -> None:
+    """Were it called one that the log does not go on from, every other survivor would be asked for its own."""
+    member, spare = await killed(each, 3, UNWRITTEN), each.home / "spare.db"
+    shutil.copy((await each.extract(member)).db, spare)
+    log = appended(member, DEADLY, committed=True)
+
+    extracted = await each.extract(member, spare=spare)
+
+    assert (extracted.how, extracted.dropped) == (How.PART, (log.last_index, log.last_index))
+    assert {"key/0", "key/1", "key/2"} <= set(await each.holds(extracted.db))
+
+
 async def test_what_was_acknowledged_before_a_committed_entry_that_etcd_dies_of_is_kept(
     each: Bench, monkeypatch: pytest.MonkeyPatch
 ) -> None:

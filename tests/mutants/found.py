@@ -3145,7 +3145,7 @@ FOUND = (
     mutant(
         "found: a database is awaited that cannot lead past the second damage",
         "eco/agent/restoring.py",
-        "loan = None if job.outruns_lenders(extracted) else loan",
+        "loan = None if deadly or job.outruns_lenders(extracted) else loan",
         "pass",
         "tests/agent/test_agent_restoring_harms.py::test_a_log_with_two_damages_awaits_only_a_lender_that_has_come_past_the_second",
     ),
@@ -3517,5 +3517,19 @@ FOUND = (
         " or view.is_left_on_a_share(member)",
         "",
         "tests/sim/test_data_on_a_share.py::test_so_is_that_of_who_is_no_voter[learner-without]",
+    ),
+    mutant(
+        "found: every lender is asked for an entry that every etcd dies of",
+        "eco/agent/restoring.py",
+        "deadly = _dies_after(own, extracted) and",
+        "deadly = False and",
+        "tests/agent/test_agent_restoring_harms.py::test_no_lender_is_awaited_once_etcd_has_died_of_the_same_entry_on_another_nodes_database",
+    ),
+    mutant(
+        "found: a node's own snapshot passes for a second opinion on a deadly entry",
+        "eco/agent/restoring.py",
+        " and snapshot.by != job.name",
+        "",
+        "tests/agent/test_agent_restoring_harms.py::test_no_lender_is_awaited_once_etcd_has_died_of_the_same_entry_on_another_nodes_database",
     ),
 )
