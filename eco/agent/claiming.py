@@ -16,7 +16,7 @@ from msgspec.structs import replace
 
 from eco.agent import seen
 from eco.agent.restoring import Job
-from eco.core.loans import lendable, preceding
+from eco.core.loans import lendable, lent, preceding
 from eco.core.model import (
     DATABASE,
     MEMBER,
@@ -123,7 +123,8 @@ class Claiming(Struct, frozen=True):
         wary = Holding.DAMAGED in {view.holding, *(report.holding for report in view.reports.values())}
         wary |= isinstance(source, Snapshot) and self._of_another_etcd(source)
         most = lendable(view, step.source) if isinstance(step.source, DataSet) else None
-        await self.world.restoring.begin(Job(side, source, o.me, peer_url, beyond, spares, wary, step.loan, most))
+        job = Job(side, source, o.me, peer_url, beyond, spares, wary, step.loan, most, lent(view))
+        await self.world.restoring.begin(job)
         return f"generation {step.number} is being made ready from {_source(side, o.me)}"
 
     async def lend(self, step: Lend, o: Observation) -> str:

@@ -165,7 +165,8 @@ class Job:
     should its own database be garbage, None while they are not known. `wary`: etcd has died of somebody's data, which
     may have been made of this very source, or another version has written the snapshot; so nothing is made ready that
     etcd was not seen to start on. `loan` is the database that is asked for where no spare will do;
-    `lendable` are term and index of an entry beyond which no lender has come, where that is known.
+    `lendable` are term and index of an entry beyond which no lender has come, where that is known. `lent` are the keys
+    of the snapshots that peers have stored on request.
     """
 
     side: Side
@@ -177,6 +178,7 @@ class Job:
     wary: bool = dataclasses.field(default=False, compare=False)
     loan: Loan | None = dataclasses.field(default=None, compare=False)
     lendable: tuple[int, int] | None = dataclasses.field(default=None, compare=False)
+    lent: frozenset[str] = dataclasses.field(default=frozenset(), compare=False)
 
     def outruns_lenders(self, extracted: extract.Extracted) -> bool:
         """Whether the log breaks off there, and no lender has come further. An entry that etcd dies of ends it, too,
@@ -447,7 +449,7 @@ class Restoring:
 
         Unless that is its end, raises `Unavailable` instead while a better may come: the job's loan, one that was
         not to be had, or one in the place of a rotten one. A lender's log is asked for only once all were tried. None
-        is better where etcd dies of the entry after `kept` on another node's database, too.
+        is better where etcd dies of the entry after `kept` on the database that a peer has lent, too.
         """
         if job.spares is None:
             raise Unavailable("its log does not go on from its database, and the snapshots are not known yet")
@@ -463,7 +465,8 @@ class Restoring:
             except Corrupt as fault:
                 _logger.warning("%s does not go on from %s: %s", member, snapshot.key, fault)
             else:
-                deadly = _dies_after(own, extracted) and snapshot.by != job.name
+                witness = snapshot.key in job.lent and not snapshot.unsure  # a tail may have been replaced
+                deadly = witness and kept == own and _dies_after(own, extracted)
                 loan = None if deadly or job.outruns_lenders(extracted) else loan
                 spent = (deadly or extracted.spent) and not (loan or missed)
                 if extracted.kept >= kept and (spent or extracted.is_all):

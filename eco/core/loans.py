@@ -33,8 +33,12 @@ def preceding(view: View, log: DataSet) -> tuple[Snapshot, ...] | None:
     ours = [s for s in reversed(archive.snapshots) if s.generation == log.generation and not beyond(s, log)]
     if charter is not None and charter.verdict is Verdict.FOUNDS:
         ours = [s for s in ours if s.cluster_id in ("", charter.cluster_id)]
-    lent = {key for report in view.reports.values() for key in report.lent}
-    return tuple(s for place, s in enumerate(ours) if place < SPARES or s.key in lent)
+    return tuple(s for place, s in enumerate(ours) if place < SPARES or s.key in lent(view))
+
+
+def lent(view: View) -> frozenset[str]:
+    """The keys under which peers have stored their databases on request."""
+    return frozenset(key for report in view.reports.values() for key in report.lent)
 
 
 def uninformed(view: View) -> dict[str, str]:

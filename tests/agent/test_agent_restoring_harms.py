@@ -182,29 +182,29 @@ async def test_a_log_with_two_damages_awaits_only_a_lender_that_has_come_past_th
     assert (restored and restored.revision - 1, worker.work.borrows) == ((None, loan) if further else (105, None))
 
 
-@pytest.mark.parametrize("taker", ["a", "b"])
-async def test_no_lender_is_awaited_once_etcd_has_died_of_the_same_entry_on_another_nodes_database(
-    etcd_binaries: Binaries, addresses: Addresses, tmp_path: Path, taker: str
+@pytest.mark.parametrize("other", ["lent", "lent with its tail", "scheduled"])
+async def test_no_lender_is_awaited_once_etcd_has_died_of_the_same_entry_on_a_lent_database(
+    etcd_binaries: Binaries, addresses: Addresses, tmp_path: Path, other: str
 ) -> None:
     """The entry is the first that its own database lacks: alone, that does not tell which of the two etcd dies of."""
     (server,) = founders(etcd_binaries.etcd, addresses.several(1), tmp_path)
     archive, member = Archive(MemoryStore(), "k"), server.directory / "member"
-    snapshots = await killed_after_snapshots(server, archive)
+    spare = replace((await killed_after_snapshots(server, archive))[90], unsure=int("tail" in other))
     tools = EtcdTools(etcd_binaries, 1000)
     whole = await tools.extract(member, tmp_path / "whole", lambda _stage, _share: None)
     whole.db.replace(member / DATABASE)
     appended(member, DEADLY, committed=True)
     data, side = claimed(server, Pledge(2, ()))
     worker, loan = Restoring(data, archive, tools, now, lambda: None), Loan("c")
+    lent = frozenset({spare.key} if "lent" in other else ())
 
-    await worker.begin(
-        Job(side, member, "a", server.at.peer_url, spares=(replace(snapshots[90], by=taker),), loan=loan)
-    )
+    await worker.begin(Job(side, member, "a", server.at.peer_url, spares=(spare,), loan=loan, lent=lent))
     await wait_until(lambda: not worker.work.busy, 120, "it is made ready, or awaits a database")
 
     restored = data.look(running=False).restored
     data.close()
-    assert (restored and restored.revision - 1, worker.work.borrows) == ((None, loan) if taker == "a" else (KEYS, None))
+    kept = restored and restored.revision - 1
+    assert (kept, worker.work.borrows) == ((KEYS, None) if other == "lent" else (None, loan))
 
 
 @pytest.mark.parametrize("behind", ["is stored", "is lent", "is not to be had"])

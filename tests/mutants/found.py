@@ -3521,15 +3521,15 @@ FOUND = (
     mutant(
         "found: every lender is asked for an entry that every etcd dies of",
         "eco/agent/restoring.py",
-        "deadly = _dies_after(own, extracted) and",
+        "deadly = witness and",
         "deadly = False and",
-        "tests/agent/test_agent_restoring_harms.py::test_no_lender_is_awaited_once_etcd_has_died_of_the_same_entry_on_another_nodes_database",
+        "tests/agent/test_agent_restoring_harms.py::test_no_lender_is_awaited_once_etcd_has_died_of_the_same_entry_on_a_lent_database",
     ),
     mutant(
-        "found: a node's own snapshot passes for a second opinion on a deadly entry",
+        "found: any snapshot passes for a second opinion on a deadly entry",
         "eco/agent/restoring.py",
-        " and snapshot.by != job.name",
+        "snapshot.key in job.lent and ",
         "",
-        "tests/agent/test_agent_restoring_harms.py::test_no_lender_is_awaited_once_etcd_has_died_of_the_same_entry_on_another_nodes_database",
+        "tests/agent/test_agent_restoring_harms.py::test_no_lender_is_awaited_once_etcd_has_died_of_the_same_entry_on_a_lent_database",
     ),
 )
