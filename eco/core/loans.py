@@ -33,7 +33,8 @@ def preceding(view: View, log: DataSet) -> tuple[Snapshot, ...] | None:
     ours = [s for s in reversed(archive.snapshots) if s.generation == log.generation and not beyond(s, log)]
     if charter is not None and charter.verdict is Verdict.FOUNDS:
         ours = [s for s in ours if s.cluster_id in ("", charter.cluster_id)]
-    return tuple(s for place, s in enumerate(ours) if place < SPARES or s.key in lent(view))
+    keys = lent(view)
+    return tuple(s for place, s in enumerate(ours) if place < SPARES or s.key in keys)
 
 
 def lent(view: View) -> frozenset[str]:
