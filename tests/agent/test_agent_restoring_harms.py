@@ -9,12 +9,14 @@ from __future__ import annotations
 import dataclasses
 import itertools
 import random
+import shutil
+from pathlib import Path
 from typing import TYPE_CHECKING, NamedTuple
 
 import pytest
 from msgspec.structs import replace
 
-from eco.agent.restoring import EtcdTools, Job, Restoring
+from eco.agent.restoring import EtcdTools, Job, Restoring, streamed
 from eco.clock import now
 from eco.core.model import DATABASE, Loan, Pledge
 from eco.core.survivors import offered
@@ -31,7 +33,6 @@ from tests.support import wait_until
 
 if TYPE_CHECKING:
     from collections.abc import Callable
-    from pathlib import Path
 
     from eco.core.model import Snapshot
     from eco.etcd.install import Binaries
@@ -205,6 +206,40 @@ async def test_no_lender_is_awaited_once_etcd_has_died_of_the_same_entry_on_a_le
     data.close()
     kept = restored and restored.revision - 1
     assert (kept, worker.work.borrows) == ((KEYS, None) if other == "lent" else (None, loan))
+
+
+async def test_a_lent_database_settles_nothing_once_another_has_led_past_that_entry(
+    etcd_binaries: Binaries, addresses: Addresses, tmp_path: Path
+) -> None:
+    """The log has two deadly entries, and a snapshot is of between them: of the second, nobody has told yet."""
+    (server,) = founders(etcd_binaries.etcd, addresses.several(1), tmp_path)
+    archive, member = Archive(MemoryStore(), "k"), server.directory / "member"
+    lent = (await killed_after_snapshots(server, archive))[90]
+    tools = EtcdTools(etcd_binaries, 1000)
+    (await tools.extract(member, tmp_path / "whole", lambda _stage, _share: None)).db.replace(member / DATABASE)
+    further = Path(shutil.copy(member / DATABASE, tmp_path / "further.db"))
+    first = appended(member, DEADLY, committed=True)
+    appended(member, DEADLY, committed=True)
+    grafting.advance(further, first.last_term, first.last_index)
+    between = await archive.save(
+        streamed(further),
+        generation=lent.generation,
+        cluster_id=lent.cluster_id,
+        registry_id=lent.registry_id,
+        by="b",
+        etcd_version=lent.etcd_version,
+        members=lent.members,
+        progress=lambda _: None,
+    )
+    data, side = claimed(server, Pledge(2, ()))
+    worker, loan = Restoring(data, archive, tools, now, lambda: None), Loan("c")
+    job = Job(side, member, "a", server.at.peer_url, spares=(between, lent), loan=loan, lent=frozenset({lent.key}))
+
+    await worker.begin(job)
+    await wait_until(lambda: not worker.work.busy, 120, "it is made ready, or awaits a database")
+
+    data.close()
+    assert worker.work.borrows == loan
 
 
 @pytest.mark.parametrize("behind", ["is stored", "is lent", "is not to be had"])

@@ -3532,4 +3532,11 @@ FOUND = (
         "",
         "tests/agent/test_agent_restoring_harms.py::test_no_lender_is_awaited_once_etcd_has_died_of_the_same_entry_on_a_lent_database",
     ),
+    mutant(
+        "found: an entry that was got past ends the asking for databases",
+        "eco/agent/restoring.py",
+        "witness and kept == own and",
+        "witness and",
+        "tests/agent/test_agent_restoring_harms.py::test_a_lent_database_settles_nothing_once_another_has_led_past_that_entry",
+    ),
 )
