@@ -73,8 +73,12 @@ def _refuse(view: View, _memory: Memory, _policy: Policy, because: str) -> Step:
     changed a name."""
     if view.foreign:
         return Hold(situation.not_ours(view))
-    if view.disk is None or view.disk.data is Data.ABSENT or isinstance(view.o.process, Running):
+    if view.disk is None or view.disk.data is Data.ABSENT:
         return Hold(because)
+    elsewhere = view.registry is not None and not view.at_home and view.disk.stamp.registry_id != ""
+    if isinstance(view.o.process, Running):
+        either = f"; if that is the wrong store, correct eco.snapshot; else stop eco and {situation.BEGIN_ANEW}"
+        return Hold(because + (either if elsewhere and situation.disowned(view) else ""))
     if view.forced and not situation.disowned(view):  # it may be the only good data
         return Hold(because)
     if view.doubled:
@@ -82,7 +86,6 @@ def _refuse(view: View, _memory: Memory, _policy: Policy, because: str) -> Step:
     named = view.disk.stamp.cluster
     if named not in ("", view.o.cluster):
         return Hold(f"{because}; if it was renamed, set eco.cluster to {named} again; else {situation.BEGIN_ANEW}")
-    elsewhere = view.registry is not None and not view.at_home and view.disk.stamp.registry_id != ""
     store = "if the others say so, too, the store is the wrong one: correct eco.snapshot; else " if elsewhere else ""
     return Hold(f"{because}; {store}put the right data there, or {situation.BEGIN_ANEW}")
 

@@ -86,6 +86,15 @@ def test_who_finds_the_shared_registry_moves_there() -> None:
     assert View(sees(stray, ADOPTED, b="r")).rosters == ()
 
 
+def test_a_member_that_runs_beside_another_clusters_store_says_both_ways_out() -> None:
+    stray = replace(mine(), stamp=replace(mine().stamp, registry_id="r2"))
+
+    step = settled(sees(stray, ADOPTED, b="r2", c="r2")).step
+
+    assert isinstance(step, Hold)
+    assert "if that is the wrong store, correct eco.snapshot; else stop eco and move the data" in step.because
+
+
 def test_nobody_moves_to_a_registry_that_no_member_of_its_cluster_belongs_to() -> None:
     stray = replace(mine(), stamp=replace(mine().stamp, registry_id="r2"))
     other = replace(stray, cluster_id="c9", stamp=replace(stray.stamp, cluster_id="c9"))
