@@ -42,7 +42,7 @@ from eco.core.model import DATABASE, MEMBER, Data, Intent, News, Observation, St
 from eco.core.sight import Known
 from eco.core.situation import not_ours
 from eco.core.steps import MoveLeader, Stop
-from eco.core.stopping import owes_final_in_a_hurry
+from eco.core.stopping import beyond_final, owes_final_in_a_hurry
 from eco.core.view import View, view_of
 from eco.errors import ConfigError, Corrupt, Refused, Unavailable
 from eco.etcd.durable import exists, explained
@@ -279,8 +279,10 @@ class Agent:
             task.cancel()
         await asyncio.wait((work, hurry), timeout=HURRY)
         done = work.done() and not work.cancelled() and work.exception() is None
-        outcome = _outcome(work, self._backups.lacking)
-        self._unsaved = wrong = not done or self._backups.lacking != ""
+        beyond = beyond_final(view_of(o)) if done else ""
+        outcome = "; ".join(filter(None, (_outcome(work, self._backups.lacking), beyond)))
+        self._unsaved = not done or self._backups.lacking != ""
+        wrong = self._unsaved or beyond != ""
         (log.warning if wrong else log.info)("The final snapshot: %s.", outcome, extra={"event": "snapshot.final"})
         self._journal.write(decision, o, self._world.wall(), f"the final snapshot: {outcome}")
         await self._loop.herald.say("FinalSnapshot", outcome, wrong=wrong)  # a pod's log ends with it

@@ -87,6 +87,13 @@ def owes_final_in_a_hurry(view: View, policy: Policy) -> bool:
     return owes_final(view, replace(policy, stop_patience=0.0) if all_stop else policy)
 
 
+def beyond_final(view: View) -> str:
+    """The clause that says what a frozen survivor's final snapshot may lack; "" where no voter is known to be lost."""
+    pledge = view.disk.stamp.pledge if view.disk is not None and view.pledged else None
+    lost = {v.name for voters in view.voter_sets for v in voters if pledge is not None and v.member_id in pledge.lost}
+    return f"the quorum was lost before, and what only {listed(sorted(lost))} held is not in it" if lost else ""
+
+
 def _is_last(view: View, policy: Policy) -> bool:
     """Whether nothing can be acknowledged once I have stopped, and no other agent is there to save what was. Without a
     quorum every one of the last does: none can tell who of them has the most. So does who hears no agent: all may be

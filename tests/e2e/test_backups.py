@@ -6,6 +6,7 @@ What is judged is what lies in the store: the manifests, which are written when 
 from __future__ import annotations
 
 import json
+import socket
 import subprocess
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, suppress
@@ -19,7 +20,7 @@ from tests.e2e.gateway import NoAnswerError
 from tests.e2e.harness import UNSAVED_EXIT
 from tests.e2e.patience import eventually, throughout
 from tests.e2e.processes import etcd_binary
-from tests.e2e.recovery import QUICK, append_alone, check_no_loss, destroy, newest, others, recovered, snapshots
+from tests.e2e.recovery import QUICK, append_alone, check_no_loss, destroy, newest, others, recovered, revive, snapshots
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -78,6 +79,25 @@ def test_the_final_snapshot_holds_every_acknowledged_write(new_fleet: Callable[.
         for node in fleet.nodes.values()
         for line in node.journal()
     )
+
+
+def test_the_final_snapshot_of_a_frozen_survivor_is_a_warning(new_fleet: Callable[..., Fleet]) -> None:
+    """One without is a person's proof that nothing is lost. Something on b's port holds the recovery back."""
+    fleet = new_fleet(extra=QUICK)
+    a, b, survivor = fleet.nodes.values()
+    fleet.start()
+    fleet.healthy(60)
+    destroy([a, b])
+
+    with socket.create_server((b.address, 2379)):
+        revive([a, b])
+        survivor.says("something answers on an etcd port of b", within=60)
+        survivor.terminate()
+        assert survivor.ended(90) == 0
+
+    (line,) = (json.loads(line) for line in survivor.log.read_text().splitlines() if '"snapshot.final"' in line)
+    assert line["level"] == "warning"
+    assert "what only a and b held is not in it" in line["msg"]
 
 
 @pytest.mark.long
