@@ -18,6 +18,9 @@ if TYPE_CHECKING:
 
 pytestmark = pytest.mark.long
 
+STANDS_STILL = "my etcd is suspended by a signal; no quorum serves; the etcd of every other voter runs"
+"""Nobody is awaited, and nobody is said to have moved."""
+
 
 def test_members_whose_addresses_change_one_at_a_time_stay_members_row41(trio: Fleet) -> None:
     ids, since = trio.ids(), trio.ledger.flowing()
@@ -52,7 +55,7 @@ def test_etcds_that_stand_still_after_a_move_are_no_reason_for_a_recovery(new_fl
     for node, pid in paused:
         node.resume_etcd(pid)
 
-    assert all("nobody is missing" in because for because in said), said
+    assert said == [STANDS_STILL] * 2
     fleet.healthy(60)
     assert len(fleet.founded()) == 1
 
@@ -79,7 +82,7 @@ def test_agents_that_begin_beside_such_etcds_know_of_a_move_on_no_record(new_fle
     for node, pid in paused:
         node.resume_etcd(pid)
 
-    assert all("nobody is missing" in because for because in said), said
+    assert said == [STANDS_STILL] * 2
     fleet.healthy(60)
     assert len(fleet.founded()) == 1
 
