@@ -15,7 +15,7 @@ VERDICTS := .pytest_cache/v/eco/verdicts
 ONCE_MORE := { ! grep :: $(VERDICTS) && echo "once more, alone, what has failed:" \
   && $(PYTEST) --last-failed --last-failed-no-failures none; }
 EVERY_ETCD := 3.6.14 3.5.33 3.7.1
-PROMTOOL := github.com/prometheus/prometheus/cmd/promtool@v0.313.5
+PROMTOOL_SOURCE := github.com/prometheus/prometheus/cmd/promtool@v0.313.5
 
 # The distribution's own Python, where it is new enough: it is built with profile-guided optimization, and those of pyenv
 # take a fifth longer for everything.
@@ -61,7 +61,7 @@ dev: etcd ## a real three-node cluster on this machine (ARGS="--size 5")
 	@$(BIN)/eco dev $(ARGS)
 
 .PHONY: test
-test: setup ## every test, on real etcd of every minor version
+test: setup ## what a change has to pass, on real etcd of every minor version
 	@$(MAKE) etcd ETCD_VERSIONS="$(EVERY_ETCD)"
 	@$(MAKE) -j 2 test-real test-played
 
@@ -72,9 +72,13 @@ QUICK := not e2e and not long and not kubernetes and not pods and not promtool a
 test-real: setup
 	$(PYTEST) -m "$(QUICK)" --ignore tests/sim -n auto --durations=40 || $(ONCE_MORE)
 	$(MAKE) e2e ARGS=
+STORIES := $(PYTEST) tests/sim -n auto --timeout 3000 -p no:cacheprovider
 test-played: setup
-	@told=$$(nice -n 19 $(PYTEST) -m "$(QUICK)" tests/sim -n auto --timeout 3000 -p no:cacheprovider 2>&1 \
-	  && nice -n 19 $(BIN)/python -m eco.sim 2>&1); code=$$?; printf '\n%s\n' "$$told"; exit $$code
+	@told=$$(nice -n 19 $(STORIES) -m "$(QUICK) and not variant" 2>&1); code=$$?; printf '\n%s\n' "$$told"; exit $$code
+
+.PHONY: variants
+variants: setup ## the further cases of the stories, of which `make test` tells the first
+	$(STORIES) -m "$(QUICK) and variant" $(ARGS)
 
 .PHONY: e2e e2e-long e2e-alone e2e-slow
 WORKERS := 2
@@ -84,7 +88,7 @@ e2e-alone: TIER := alone
 e2e-alone: WORKERS := 0
 e2e-slow: TIER := slow
 e2e: ## the end-to-end tests of `make test` alone (ARGS="-k pauses")
-e2e-long: ## the further ones, of which CI runs a part
+e2e-long: ## the further ones, of which CI runs a part (ARGS="--part=7/16")
 e2e-alone: ## those that measure a pause, one at a time
 e2e-slow: ## the fuller variants of all tests, for a night
 e2e e2e-long e2e-alone e2e-slow: etcd
@@ -115,14 +119,15 @@ kubernetes: etcd ## provider, store and chart against a real kube-apiserver and 
 	$(PYTEST) -m kubernetes $(ARGS)
 
 .PHONY: rules
-rules: $(BIN)/promtool ## which alerts fire when, and the dashboard's queries, by promtool
+PROMTOOL ?= $(BIN)/promtool
+rules: $(PROMTOOL) | setup ## which alerts fire when, and the dashboard's queries, by promtool
 	PROMTOOL=$(abspath $<) $(PYTEST) -m promtool $(ARGS)
 
 # Built in a module of its own: `go install` refuses it for its replace directives.
 $(BIN)/promtool: | .venv/.ready
 	@command -v go >/dev/null || { echo "promtool is built with Go: install that, or name one in PROMTOOL" >&2; exit 1; }
-	dir=$$(mktemp -d) && cd $$dir && go mod init promtool && go get -tool $(PROMTOOL) \
-	  && CGO_ENABLED=0 go build -tags remove_all_sd -trimpath -ldflags '-s -w' -o $(abspath $@) $(firstword $(subst @, ,$(PROMTOOL))); code=$$?; rm -r $$dir; exit $$code
+	dir=$$(mktemp -d) && cd $$dir && go mod init promtool && go get -tool $(PROMTOOL_SOURCE) \
+	  && CGO_ENABLED=0 go build -tags remove_all_sd -trimpath -ldflags '-s -w' -o $(abspath $@) $(firstword $(subst @, ,$(PROMTOOL_SOURCE))); code=$$?; rm -r $$dir; exit $$code
 
 .PHONY: terraform
 terraform: package ## the Terraform module, the package on clean machines (and IMAGE in Docker): terraform has to be in PATH

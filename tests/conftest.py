@@ -15,6 +15,7 @@ from hypothesis import settings
 from eco.errors import Unavailable
 from eco.etcd import install
 from eco.sim.__main__ import RARELY
+from tests import parts
 from tests.e2e.ledger import VerdictError
 from tests.support import Addresses
 
@@ -35,6 +36,18 @@ SPACE = 4 << 30
 def pytest_xdist_auto_num_workers() -> int:
     """Three for two cores: a third of their time goes by in waiting for an etcd, a server or a clock."""
     return (os.cpu_count() or 1) * 3 // 2
+
+
+def pytest_addoption(parser: pytest.Parser) -> None:
+    parser.addoption("--part", type=parts.part, default=slice(None), help=parts.HELP)
+
+
+@pytest.hookimpl(trylast=True)
+def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
+    """The part is one of those that the markers have left."""
+    kept = items[config.getoption("part")]
+    config.hook.pytest_deselected(items=[*{*items} - {*kept}])
+    items[:] = kept
 
 
 class Verdicts:

@@ -14,18 +14,17 @@ import time
 from itertools import groupby
 from typing import TYPE_CHECKING
 
+from tests import parts
 from tests.mutants.listed import MUTANTS
 from tests.mutants.trial import held, survival
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Sequence
+    from collections.abc import Iterable
 
     from tests.mutants.mutant import Mutant
     from tests.mutants.trial import Job
 
 PROCESSES = 2
-PARTS = 6
-"""So many runs with `--part` try them all."""
 
 
 def _sound(mutants: Iterable[Mutant]) -> list[Job]:
@@ -34,19 +33,14 @@ def _sound(mutants: Iterable[Mutant]) -> list[Job]:
     return [(file, (), tuple(some)) for file, some in groupby(tests, lambda test: test.partition("::")[0])]
 
 
-def part(number: int) -> Sequence[Mutant]:
-    """One of the parts, which any number names: they begin anew after the last."""
-    return MUTANTS[number % PARTS :: PARTS]
-
-
 def main() -> int:
     """1 when a mutant survives."""
     parser = argparse.ArgumentParser(prog="python -m tests.mutants", description=__doc__)
     which = parser.add_mutually_exclusive_group()
     which.add_argument("words", nargs="*", default=[], help="those whose names hold one of these; all without any")
-    which.add_argument("--part", type=int, help=f"one of {PARTS} parts: any number names one")
+    which.add_argument("--part", type=parts.part, default=slice(None), help=parts.HELP)
     asked = parser.parse_args()
-    words, among = asked.words, MUTANTS if asked.part is None else part(asked.part)
+    words, among = asked.words, MUTANTS[asked.part]
     chosen = {m.name: m for m in among if not words or any(word in m.name for word in words)}
     if unknown := [word for word in words if not any(word in name for name in chosen)]:
         names = "".join(f"  {m.name}\n" for m in MUTANTS)

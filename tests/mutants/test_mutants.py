@@ -6,7 +6,6 @@ import re
 
 import pytest
 
-from tests.mutants.__main__ import PARTS, part
 from tests.mutants.listed import MUTANTS
 from tests.mutants.mutant import ROOT, Edit, Mutant, broken
 from tests.mutants.traces import TRACES
@@ -17,11 +16,6 @@ from tests.mutants.trial import Trial, survival
 def test_what_a_mutant_changes_is_there_once_and_is_still_python(mutant: Mutant) -> None:
     for file, text in broken(mutant.edits).items():
         compile(text, file, "exec", dont_inherit=True)
-
-
-def test_parts_in_a_row_try_every_mutant_once() -> None:
-    tried = [mutant.name for number in range(1000, 1000 + PARTS) for mutant in part(number)]
-    assert sorted(tried) == sorted(mutant.name for mutant in MUTANTS)
 
 
 def test_every_trace_of_the_design_has_a_story_and_a_mutant() -> None:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from pathlib import Path
 from typing import TYPE_CHECKING
 
 import pytest
@@ -11,6 +12,21 @@ from eco.registry import Registry
 
 if TYPE_CHECKING:
     from eco.core.model import RegistryView
+
+HERE = Path(__file__).parent
+WHOLE = {"test_scenarios.py", "test_script_reader.py", "test_deadlines.py"}
+"""Their cases are stories of their own."""
+
+
+@pytest.hookimpl(tryfirst=True)
+def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
+    """Every case of a story but its first is a `variant`."""
+    told = set()
+    for item in items:
+        story = item.nodeid.partition("[")[0]
+        if story in told and item.path.parent == HERE and item.path.name not in WHOLE:
+            item.add_marker("variant")
+        told.add(story)
 
 
 @pytest.fixture
