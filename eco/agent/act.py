@@ -316,9 +316,7 @@ class Actor(Struct, frozen=True):
         if member not in {m.id for m in members}:
             raise Refused(f"etcd's answer does not list {member}, the member it added")
         view = view_of(o)
-        me = view.record_of(Member(member, o.me, (step.peer_url,), is_learner=True))
-        if view.group is not None:  # also by a provider that knows less than it could: this record is written once
-            me = replace(me, account=view.group.identity, attached=view.attached_to(o.me))
+        me = view.with_its_volumes(view.record_of(Member(member, o.me, (step.peer_url,), is_learner=True)))
         with suppress(Refused):  # a node that may only read the store is a member all the same
             await self.world.registry.admit(step.generation, replace(me, volume=view.my_volume))
         theirs = seen.known(o.theirs, "serving cluster")

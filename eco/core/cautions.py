@@ -62,7 +62,7 @@ def _last_learners(view: View, told: Cautions) -> tuple[Voter, ...]:
     placed = {learner.member_id: learner for learner in told.last_learners if learner.volume}
     listed = {each.member_id: placed.get(each.member_id, each) for each in view.records(view.learners)}
     kept = () if view.quorum_seen else (each for each in told.last_learners if each.member_id not in listed)
-    return (*kept, *listed.values())
+    return tuple(map(view.with_its_volumes, (*kept, *listed.values())))
 
 
 def _offered(view: View, told: Cautions) -> tuple[DataSet, ...]:

@@ -3539,4 +3539,11 @@ FOUND = (
         "witness and",
         "tests/agent/test_agent_restoring_harms.py::test_a_lent_database_settles_nothing_once_another_has_led_past_that_entry",
     ),
+    mutant(
+        "found: a learner is remembered without the volumes of its instance",
+        "eco/core/cautions.py",
+        "tuple(map(view.with_its_volumes, (*kept, *listed.values())))",
+        "(*kept, *listed.values())",
+        "tests/sim/test_unlisted_disks.py::test_so_has_one_whose_record_was_refused_in_the_memory_of_a_survivor[at first]",
+    ),
 )

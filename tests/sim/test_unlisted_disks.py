@@ -19,6 +19,7 @@ from tests.sim.stories import (
     LONG,
     WELL,
     destroy,
+    followers,
     founded,
     generations,
     isolate,
@@ -26,7 +27,7 @@ from tests.sim.stories import (
     leave_only,
     told,
 )
-from tests.sim.test_members_off_the_record import ahead_of_the_survivor
+from tests.sim.test_members_off_the_record import ahead_of_the_survivor, left_with
 from tests.sim.test_removed_members import kept, removed
 from tests.sim.test_restored_stores import looked, recover
 from tests.sim.test_takeovers import take_over
@@ -152,6 +153,31 @@ def test_a_learner_that_joined_while_the_provider_knew_less_has_its_volumes_on_r
         assert stage.provider.identity in {each.account for each in View(await looked(stage, "n")).admitted}
 
     told("abc", story, loses=True)
+
+
+@pytest.mark.parametrize("short", ["at first", "until it ends"])
+def test_so_has_one_whose_record_was_refused_in_the_memory_of_a_survivor(short: str) -> None:
+    async def story(stage: Stage) -> None:
+        stage.provider.attaches = True
+        await stage.for_seconds(60)
+        stage.provider.partial, behind = "the volumes cannot be asked for", followers(stage)[0]
+        learner = await lasting_learner(stage, on_record=False)
+        await stage.for_seconds(40)
+        if short == "at first":
+            stage.provider.partial = ""
+            await stage.for_seconds(40)
+
+        await left_with(stage, behind, learner)
+        stage.take_away("d", gone=False, kept=True)
+        stage.provider.partial = ""
+        stage.store.recover()
+        await awaited(stage, "d", "not said to be gone")
+
+        stage.add("o", stage.away.pop(learner.volume.id)).start_agent()
+
+        await kept(stage, learner.volume)
+
+    told("abc", story)
 
 
 @ROLES

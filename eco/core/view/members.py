@@ -187,6 +187,14 @@ class Members(Generations):
         """Members as the voters of a roster, sorted by name."""
         return tuple(sorted((self.record_of(member) for member in members), key=lambda voter: voter.name))
 
+    def with_its_volumes(self, learner: Voter) -> Voter:
+        """A learner's record, and what the provider tells of its instance. Also one that knows less than it could: no
+        roster will make up for it."""
+        if self.group is None or self.presence(learner.name) is None:
+            return learner
+        account, attached = learner.account or self.group.identity, self.attached_to(learner.name, learner.attached)
+        return replace(learner, account=account, attached=attached)
+
     def record_of(self, member: Member) -> Voter:
         """The member as a voter: what the rosters know, brought up to date by a report or me."""
         name = self.name_of(member)
