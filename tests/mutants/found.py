@@ -3546,4 +3546,11 @@ FOUND = (
         "(*kept, *listed.values())",
         "tests/sim/test_unlisted_disks.py::test_so_has_one_whose_record_was_refused_in_the_memory_of_a_survivor[at first]",
     ),
+    mutant(
+        "found: the stamp of a copy tells that it lies on the share",
+        "eco/core/view/instances.py",
+        " and not is_a_copy",
+        "",
+        "tests/sim/test_data_on_a_share.py::test_nor_does_a_copy_whose_node_has_only_the_stamp_to_go_by[knows less]",
+    ),
 )

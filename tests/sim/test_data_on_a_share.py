@@ -6,13 +6,36 @@ from dataclasses import replace
 
 import pytest
 
+from eco.core.model import Group
 from eco.sim.disk import Volume
-from eco.sim.stage import Stage, healthy
-from tests.sim.stories import LONG, SEED, WELL, destroy, founded, generations, lasting_learner, leave_only, played, told
+from eco.sim.stage import Provider, Stage, healthy
+from tests.sim.stories import (
+    LONG,
+    SEED,
+    WELL,
+    destroy,
+    founded,
+    frozen,
+    generations,
+    lasting_learner,
+    leave_only,
+    played,
+    told,
+)
 from tests.sim.test_removed_members import kept, removed
 from tests.sim.test_restored_stores import recover
+from tests.sim.test_set_back import images
 
 SHARE = "nfs4=filer:/etcd,path=/c"
+
+
+class OwnAnswer(Provider):
+    """What some machines are told of the whole group: it may fail them alone."""
+
+    def group(self, now: float) -> Group:
+        whole = self.stage.provider.group(now)
+        instances = tuple(machine.instance for _, machine in sorted(self.stage.machines.items()))
+        return Group(instances, whole.desired, whole.gone)
 
 
 async def joined(stage: Stage) -> None:
@@ -71,6 +94,37 @@ def test_a_copy_of_it_does_not_end_the_wait() -> None:
         assert generations(stage) == [1]
 
     told("ab", story)
+
+
+@pytest.mark.parametrize("provider", ["knows less", "is silent"])
+def test_nor_does_a_copy_whose_node_has_only_the_stamp_to_go_by(provider: str) -> None:
+    """It is older than the snapshot, so that it is the turn of n, whose provider is well."""
+
+    async def story(stage: Stage) -> None:
+        await joined(stage)
+        copy = replace(images(stage)["c"], id="nfs4=filer:/etcd,path=/copy")
+        await stage.for_seconds(100)
+        await leave_only(stage, "c")
+        stage.take_away("c", gone=True, kept=True)
+        stage.provider.desired, newcomer, heir = 2, stage.add("n"), stage.add("o", copy)
+        newcomer.provider, heir.provider = OwnAnswer(stage), OwnAnswer(stage)
+        stage.start()
+        await stage.until(frozen(heir), WELL, "frozen")
+
+        if provider == "is silent":
+            heir.provider.down = True
+        else:
+            heir.provider.partial = "the volumes cannot be asked for"
+        await stage.for_seconds(LONG)
+        assert generations(stage) == [1]
+
+        stage.provider.desired, share = 3, stage.away.pop(SHARE)
+        stage.add("p", share).provider = heir.provider = newcomer.provider
+        stage.machines["p"].start_agent()
+
+        await kept(stage, share)
+
+    told("ab", story, snapshots_every=60)
 
 
 @pytest.mark.parametrize("attaches", [True, False], ids=["with a root volume", "without"])

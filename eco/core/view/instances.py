@@ -37,14 +37,13 @@ class Instances(Facts):
 
     def is_left_on_a_share(self, voter: Voter) -> bool:
         """Whether a cloud has ended this voter's instance, and its data lay on a network file system, which does not
-        end with it, and which no other node has taken up. A share is `host:/path` (fstab(5))."""
+        end with it, and which no other node has taken up."""
         ended = self.group is not None and not self.group.operated and voter.name in self.group.gone
-        return ended and ":/" in voter.volume.partition(",path=")[0] and not self._is_taken_up(voter)
+        return ended and _is_a_share(voter.volume) and not self._is_taken_up(voter)
 
     def _is_taken_up(self, voter: Voter) -> bool:
-        """Whether a node tells of this member's data in the very place where it lay: a copy may be older. While the
-        provider knows less than it could, a node tells the volume of its stamp, which a copy has, too."""
-        if self.group is None or self.group.partial or not voter.member_id:
+        """Whether a node tells of this member's data in the very place where it lay: a copy may be older."""
+        if not voter.member_id:
             return False
         held = [(r.member_id, r.volume) for r in self.reports.values() if r.holding.is_something]
         if self.disk is not None and self.disk.data is not Data.ABSENT:
@@ -93,11 +92,14 @@ class Instances(Facts):
     @cached_property
     def my_volume(self) -> str:
         """The volume identity of my data directory: the provider's word and the filesystem's, for what is attached need
-        not be mounted, nor where my configuration points. While the provider is silent, what my stamp says stands."""
+        not be mounted, nor where my configuration points. While the provider is silent, what my stamp says stands;
+        but not a share on which the filesystem does not find me: a copy has that stamp, too."""
         if self.disk is None:
             return self.group.volume if self.group else ""
-        if (self.group is None or self.group.partial) and self.disk.stamp.volume:
-            return self.disk.stamp.volume
+        stamped, found = self.disk.stamp.volume, _place(self.disk.volume)
+        is_a_copy = _is_a_share(stamped) and not (found and _place(stamped).endswith(found))
+        if (self.group is None or self.group.partial) and stamped and not is_a_copy:
+            return stamped
         told = self.group.volume if self.group else ""
         return ",".join(dict.fromkeys(filter(None, (told, self.disk.volume))))
 
@@ -120,6 +122,11 @@ class Instances(Facts):
             if any(url.split("://", 1)[-1] == authority(instance) for url in peer_urls):
                 return instance
         return None
+
+
+def _is_a_share(volume: str) -> bool:
+    """Whether it is a network file system: that is `host:/path` (fstab(5))."""
+    return ":/" in volume.partition(",path=")[0]
 
 
 def _place(volume: str) -> str:
