@@ -8,6 +8,8 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from msgspec.structs import replace
+
 from eco.core import apart, forgetting
 from eco.core.claims import ORIGINAL, copied
 from eco.core.decision import CHARTER, Cautions
@@ -72,11 +74,9 @@ def _offered(view: View, told: Cautions) -> tuple[DataSet, ...]:
     telling = {name: r for name, r in sorted(view.reports.items()) if r.holding is not Holding.LATE}
     sets = [s for s in told.offered if s.holder not in telling]
     for name, r in telling.items():
-        if r.generation and r.last_index and not view.is_alien(r):
-            sets.append(
-                DataSet(name, MEMBER, r.generation, r.incarnation, r.last_term, r.last_index, "", r.registry_id)
-            )
-        sets += r.aside
+        log = DataSet(name, MEMBER, r.generation, r.incarnation, r.last_term, r.last_index, "", r.registry_id)
+        held = (log, *r.aside) if r.generation and r.last_index and not view.is_alien(r) else r.aside
+        sets += (replace(s, volume=r.volume) for s in held)
     return tuple(sets)
 
 

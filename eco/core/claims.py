@@ -50,7 +50,7 @@ from eco.core.survivors import (
 from eco.core.view import Evidence, View
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable
+    from collections.abc import Collection, Iterable
 
     from eco.core.decision import Memory
     from eco.core.model import Voter
@@ -373,7 +373,7 @@ def _fallen_silent(view: View, memory: Memory, policy: Policy) -> str:
     if not _may_gain(view, memory, policy) or any(order.accept_data_loss for order in view.orders):
         return ""
     source = best(view)
-    return awaited_for(view, {s.holder for s in memory.cautions.offered if source is None or beyond(s, source)})
+    return awaited_for(view, [s for s in memory.cautions.offered if source is None or beyond(s, source)])
 
 
 def _unread_asides(view: View, memory: Memory, policy: Policy) -> str:
@@ -389,23 +389,26 @@ def _unread_asides(view: View, memory: Memory, policy: Policy) -> str:
     return ""
 
 
-def awaited_for(view: View, more: set[str]) -> str:
+def awaited_for(view: View, more: Collection[DataSet]) -> str:
     """Those of the holders of more data that are no voters, are silent, and may return; and the way out."""
     voters = {v.name for voters in view.voter_sets for v in voters}
-    silent = sorted(name for name in more - voters - view.inspected if _may_return(view, name))
+    silent = sorted({s.holder for s in more if _may_return(view, s)} - voters - view.inspected)
     if not silent:
         return ""
     way_out = f"--lost {silent[0]}" if silent[0] in strangers(view) else "--yes"
-    return f"awaiting {listed(silent)}, which has told of more than is here; or go on without: eco recover {way_out}"
+    where = f" ({ON_A_SHARE})" if any(s.holder == silent[0] and view.is_left_on_a_share(s) for s in more) else ""
+    doubt = f"which has told of more than is here{where}"
+    return f"awaiting {listed(silent)}, {doubt}; or go on without: eco recover {way_out}"
 
 
-def _may_return(view: View, name: str) -> bool:
+def _may_return(view: View, held: DataSet) -> bool:
     """Neither the provider nor a person has given it up. An order can only name who is present on the list."""
-    said, group = view.presence(name), view.group
+    name, said, group = held.holder, view.presence(held.holder), view.group
     if said is Presence.PRESENT:
         return name not in excused(view)
     unlisted = said is None and group is not None and (name in group.gone or group.operated)
-    return not (said is Presence.GONE or unlisted or view.orders)
+    ended = (said is Presence.GONE or unlisted) and not view.is_left_on_a_share(held)
+    return not (ended or view.orders)
 
 
 def _sign_of_life(view: View, memory: Memory, policy: Policy) -> str:

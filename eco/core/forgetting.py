@@ -217,7 +217,7 @@ def _off_the_record(view: View, memory: Memory) -> str:
     """A learner that has told of more than any log here holds, and is silent."""
     reach = max(view.logs.values(), default=0)
     ours = (s for s in memory.cautions.offered if s.generation == view.generation and s.place == MEMBER)
-    return awaited_for(view, {s.holder for s in ours if s.last_index > reach})
+    return awaited_for(view, [s for s in ours if s.last_index > reach])
 
 
 def lack(view: View, memory: Memory) -> Lack:

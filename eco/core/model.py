@@ -473,6 +473,7 @@ class DataSet(Struct, frozen=True):
 
     `place` is `MEMBER` or the name of a directory below `eco/old/`. (`last_term`, `last_index`) is the
     log's last entry, by which Raft ranks logs. `registry_id` is that of one that was set aside, where its stamp tells.
+    `volume` is the one that its holder has told of, where it is remembered of a peer.
     """
 
     holder: str
@@ -483,6 +484,7 @@ class DataSet(Struct, frozen=True):
     last_index: int
     damage: str = ""
     registry_id: str = ""
+    volume: str = ""
 
     @property
     def is_unread(self) -> bool:

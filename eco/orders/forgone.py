@@ -36,8 +36,8 @@ def _awaited(view: View, memory: Memory) -> set[str]:
     learners = outsiders.last_learners(view, memory.cautions.last_learners)
     names = {*claims.removed_since(view, generation), *outsiders.left_out(view, learners)}
     if not any(order.accept_data_loss for order in view.orders):
-        more = {s.holder for s in memory.cautions.offered if source is None or survivors.beyond(s, source)}
-        names |= {name for name in more if claims.awaited_for(view, {name})}
+        more = (s for s in memory.cautions.offered if source is None or survivors.beyond(s, source))
+        names |= {s.holder for s in more if claims.awaited_for(view, [s])}
     return names | _leavers(view, learners)
 
 

@@ -3507,7 +3507,7 @@ FOUND = (
     mutant(
         "found: a copy passes for the data on a share",
         "eco/core/view/instances.py",
-        " and _place(volume) == _place(voter.volume)",
+        " and _place(volume) == _place(lay_on)",
         "",
         "tests/sim/test_data_on_a_share.py::test_a_copy_of_it_does_not_end_the_wait",
     ),
@@ -3544,7 +3544,7 @@ FOUND = (
         "eco/core/cautions.py",
         "tuple(map(view.with_its_volumes, (*kept, *listed.values())))",
         "(*kept, *listed.values())",
-        "tests/sim/test_unlisted_disks.py::test_so_has_one_whose_record_was_refused_in_the_memory_of_a_survivor[at first]",
+        "tests/sim/test_unlisted_disks.py::test_a_survivor_remembers_them_where_the_store_has_refused_that_record",
     ),
     mutant(
         "found: the stamp of a copy tells that it lies on the share",
@@ -3552,5 +3552,12 @@ FOUND = (
         " and not is_a_copy",
         "",
         "tests/sim/test_data_on_a_share.py::test_nor_does_a_copy_whose_node_has_only_the_stamp_to_go_by[knows less]",
+    ),
+    mutant(
+        "found: who has told of more is gone with its instance, although that lies on a share",
+        "eco/core/claims.py",
+        " and not view.is_left_on_a_share(held)",
+        "",
+        "tests/sim/test_data_on_a_share.py::test_a_learner_that_is_known_only_by_what_it_has_told_is_awaited[mounted]",
     ),
 )

@@ -10,18 +10,23 @@ from eco.core.model import Group
 from eco.sim.disk import Volume
 from eco.sim.stage import Provider, Stage, healthy
 from tests.sim.stories import (
+    INSTANT,
     LONG,
     SEED,
     WELL,
     destroy,
+    followers,
     founded,
     frozen,
     generations,
     lasting_learner,
+    leader,
     leave_only,
     played,
+    serving,
     told,
 )
+from tests.sim.test_members_off_the_record import left_with
 from tests.sim.test_removed_members import kept, removed
 from tests.sim.test_restored_stores import recover
 from tests.sim.test_set_back import images
@@ -125,6 +130,41 @@ def test_nor_does_a_copy_whose_node_has_only_the_stamp_to_go_by(provider: str) -
         await kept(stage, share)
 
     told("ab", story, snapshots_every=60)
+
+
+@pytest.mark.parametrize("end", ["mounted", "order"])
+def test_a_learner_that_is_known_only_by_what_it_has_told_is_awaited(end: str) -> None:
+    """The store has refused its record, and the survivor was cut off as it came."""
+
+    async def story(stage: Stage) -> None:
+        await stage.for_seconds(20)
+        cluster, behind, share = serving(stage), followers(stage)[0], Volume(SHARE)
+        stage.store.cut.add(leader(stage).name)  # so it stays a learner
+        stage.store.readers.add("d")
+        stage.provider.desired, learner = 4, stage.add("d", share)
+        learner.start_agent()
+        await stage.until(lambda _: len(cluster.members) == 4, WELL, "let in", every=INSTANT)
+        behind.kill_etcd()  # the next one tells nothing without a quorum
+        await left_with(stage, behind, learner)
+        learner.power_on()
+        await stage.until(lambda _: frozen(learner)(stage) and frozen(behind)(stage), WELL, "frozen", every=INSTANT)
+        learner.set_paused(paused=True)  # as if its data took long to be made ready
+        await stage.for_seconds(40)
+
+        stage.take_away("d", gone=True, kept=True)
+        await stage.for_seconds(LONG)
+        assert generations(stage) == [1]
+        assert all(words in stage.scene() for words in ("d, which has told of more", "its data lies on a share"))
+
+        if end == "order":
+            await recover(stage, behind.name)
+            await stage.until(founded(2), WELL, "recovered")
+        else:
+            share.paused = False
+            stage.add("o", stage.away.pop(SHARE)).start_agent()
+            await kept(stage, share)
+
+    told("abc", story, loses=end == "order")
 
 
 @pytest.mark.parametrize("attaches", [True, False], ids=["with a root volume", "without"])

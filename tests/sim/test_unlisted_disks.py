@@ -156,7 +156,7 @@ def test_a_learner_that_joined_while_the_provider_knew_less_has_its_volumes_on_r
 
 
 @pytest.mark.parametrize("short", ["at first", "until it ends"])
-def test_so_has_one_whose_record_was_refused_in_the_memory_of_a_survivor(short: str) -> None:
+def test_a_survivor_remembers_them_where_the_store_has_refused_that_record(short: str) -> None:
     async def story(stage: Stage) -> None:
         stage.provider.attaches = True
         await stage.for_seconds(60)

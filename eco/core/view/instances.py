@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from functools import cached_property
 
-from eco.core.model import Data, Instance, Medium, Presence, Voter
+from eco.core.model import Data, DataSet, Instance, Medium, Presence, Voter
 from eco.core.quorum import majority
 from eco.core.view.facts import Facts
 
@@ -35,20 +35,20 @@ class Instances(Facts):
             return True
         return self.written_off(voter.name, vouched=voter.incarnation != "") and not self.is_left_on_a_share(voter)
 
-    def is_left_on_a_share(self, voter: Voter) -> bool:
-        """Whether a cloud has ended this voter's instance, and its data lay on a network file system, which does not
-        end with it, and which no other node has taken up."""
-        ended = self.group is not None and not self.group.operated and voter.name in self.group.gone
-        return ended and _is_a_share(voter.volume) and not self._is_taken_up(voter)
+    def is_left_on_a_share(self, held: Voter | DataSet) -> bool:
+        """Whether a cloud has ended the instance of this member, or holder, and its data lay on a network file system,
+        which does not end with it, and which no other node has taken up."""
+        name, whose = (held.name, held.member_id) if isinstance(held, Voter) else (held.holder, held.incarnation)
+        ended = self.group is not None and not self.group.operated and name in self.group.gone
+        return ended and _is_a_share(held.volume) and not self._is_taken_up(whose, held.volume)
 
-    def _is_taken_up(self, voter: Voter) -> bool:
-        """Whether a node tells of this member's data in the very place where it lay: a copy may be older."""
-        if not voter.member_id:
-            return False
-        held = [(r.member_id, r.volume) for r in self.reports.values() if r.holding.is_something]
+    def _is_taken_up(self, whose: str, lay_on: str) -> bool:
+        """Whether a node tells of the data of this member, or incarnation, in the very place where it lay: a copy may
+        be older."""
+        told = [((r.member_id, r.incarnation), r.volume) for r in self.reports.values() if r.holding.is_something]
         if self.disk is not None and self.disk.data is not Data.ABSENT:
-            held.append((self.disk.member_id, self.my_volume))
-        return any(whose == voter.member_id and _place(volume) == _place(voter.volume) for whose, volume in held)
+            told.append(((self.disk.member_id, self.disk.stamp.incarnation), self.my_volume))
+        return whose != "" and any(whose in ids and _place(volume) == _place(lay_on) for ids, volume in told)
 
     def written_off(self, name: str, *, vouched: bool = True) -> bool:
         """Whether it states that of the instance of this name."""
