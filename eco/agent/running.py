@@ -279,7 +279,7 @@ class Agent:
             task.cancel()
         await asyncio.wait((work, hurry), timeout=HURRY)
         done = work.done() and not work.cancelled() and work.exception() is None
-        beyond = beyond_final(view_of(o)) if done else ""
+        beyond = beyond_final(view_of(o), decision.memory) if done else ""
         outcome = "; ".join(filter(None, (_outcome(work, self._backups.lacking), beyond)))
         self._unsaved = not done or self._backups.lacking != ""
         wrong = self._unsaved or beyond != ""

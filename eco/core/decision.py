@@ -174,6 +174,8 @@ class Memory(Struct, frozen=True):
     """Since when my etcd has led with a slow disk."""
     let_go: frozenset[str] = frozenset()
     """As the leader's agent: who had its turn, and has not been seen to run since it stopped."""
+    accounted: frozenset[Id] = frozenset()
+    """The members that were down when my etcd last served, or have told since that they stop."""
 
     def watched(self, now: float) -> float:
         """For how many seconds of this outage the registry was seen, and no sign of life in it."""

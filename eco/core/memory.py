@@ -15,6 +15,7 @@ from eco.core.cautions import cautioned
 from eco.core.claims import RELAPSES
 from eco.core.model import Running
 from eco.core.news import aloof
+from eco.core.quorum import has_quorum
 from eco.core.sight import Known
 from eco.core.upkeep import is_slow
 from eco.core.view import Evidence
@@ -83,6 +84,7 @@ def remember(view: View, memory: Memory, policy: Policy) -> Memory:
         alive=alive,
         alive_moved=view.o.now if _has_moved(memory.alive, alive) else memory.alive_moved,
         alive_after=memory.asked if _has_risen(memory.alive, alive) else memory.alive_after,
+        accounted=_accounted(view, memory),
     )
 
 
@@ -108,6 +110,13 @@ def _awake(memory: Memory, now: float) -> Memory:
         setup=None,
         alive=memory.alive and (memory.alive[0], now),
     )
+
+
+def _accounted(view: View, memory: Memory) -> frozenset[Id]:
+    """A quorum that ends between the read and the question who is well was not down when it served."""
+    voters = frozenset(m.id for m in view.voters)
+    down = voters - view.healthy if view.serving and has_quorum(voters, view.healthy) else memory.accounted
+    return down | {r.member_id for r in view.reports.values() if r.stopping}
 
 
 def _passed_by(view: View, asked: float | None) -> bool:

@@ -23,9 +23,9 @@ from tests.e2e.processes import etcd_binary
 from tests.e2e.recovery import QUICK, append_alone, check_no_loss, destroy, newest, others, recovered, revive, snapshots
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
+    from collections.abc import Callable, Iterable
 
-    from tests.e2e.harness import Fleet
+    from tests.e2e.harness import Fleet, Node
 
 FINAL = 40
 """Seconds in which a whole group stops, the final snapshot included."""
@@ -60,6 +60,12 @@ def stop_all(fleet: Fleet) -> None:
 # ---------------------------------------------------------------- the final one
 
 
+def finals(nodes: Iterable[Node]) -> list[dict[str, str]]:
+    """What these have logged of final snapshots."""
+    lines = (line for node in nodes for line in node.log.read_text().splitlines())
+    return [json.loads(line) for line in lines if '"snapshot.final"' in line]
+
+
 @pytest.mark.parametrize("names", ["a", "abc"])
 def test_the_final_snapshot_holds_every_acknowledged_write(new_fleet: Callable[..., Fleet], names: str) -> None:
     fleet = new_fleet(names).born()
@@ -74,6 +80,7 @@ def test_the_final_snapshot_holds_every_acknowledged_write(new_fleet: Callable[.
     final = manifests(fleet)[-1]
     assert final["revision"] >= max(acknowledged), "nothing that was acknowledged is missing"
     assert final["consistent_index"] > first["consistent_index"]
+    assert {line["level"] for line in finals(fleet.nodes.values())} == {"info"}
     assert any(
         line["outcome"].startswith("the final snapshot: snapshots/")
         for node in fleet.nodes.values()
@@ -95,9 +102,24 @@ def test_the_final_snapshot_of_a_frozen_survivor_is_a_warning(new_fleet: Callabl
         survivor.terminate()
         assert survivor.ended(90) == 0
 
-    (line,) = (json.loads(line) for line in survivor.log.read_text().splitlines() if '"snapshot.final"' in line)
+    (line,) = finals([survivor])
     assert line["level"] == "warning"
     assert "what only a and b held is not in it" in line["msg"]
+
+
+def test_so_is_that_of_a_survivor_that_has_not_frozen(new_fleet: Callable[..., Fleet]) -> None:
+    fleet = new_fleet(extra=QUICK)
+    a, b, survivor = fleet.nodes.values()
+    fleet.start()
+    fleet.healthy(60)
+    destroy([a, b])
+
+    survivor.terminate()
+    assert survivor.ended(90) == 0
+
+    (line,) = finals([survivor])
+    assert line["level"] == "warning"
+    assert "held is not in it" in line["msg"]
 
 
 @pytest.mark.long
@@ -119,6 +141,7 @@ def test_five_that_are_watched_and_all_stopped_leave_a_final_snapshot(new_fleet:
         for node in fleet.nodes.values():
             node.terminate()
         assert [node.ended(90) for node in fleet.nodes.values()] == [0] * 5
+    assert {line["level"] for line in finals(fleet.nodes.values())} == {"info"}
     destroy(fleet.nodes.values())
     fleet.start()
 

@@ -3560,4 +3560,18 @@ FOUND = (
         "",
         "tests/sim/test_data_on_a_share.py::test_a_learner_that_is_known_only_by_what_it_has_told_is_awaited[mounted]",
     ),
+    mutant(
+        "found: a survivor that has not frozen passes for the last of a stop in order",
+        "eco/core/stopping.py",
+        "lost or _vanished(view, memory)",
+        "lost",
+        "tests/sim/test_final_snapshots.py::test_a_survivor_that_is_stopped_before_it_has_frozen_says_what_its_snapshot_may_lack",
+    ),
+    mutant(
+        "found: a stop in order passes for a lost quorum",
+        "eco/core/stopping.py",
+        "{view.my_id, *memory.accounted}",
+        "{view.my_id}",
+        "tests/sim/test_final_snapshots.py::test_a_stop_in_order_is_no_lost_quorum",
+    ),
 )

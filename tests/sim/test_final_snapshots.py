@@ -9,6 +9,9 @@ import pytest
 from msgspec.structs import replace
 
 from eco.core.model import Presence
+from eco.core.steps import Stop
+from eco.core.stopping import beyond_final
+from eco.core.view import view_of
 from eco.sim.agent import CLUSTER
 from eco.sim.stage import Stage, healthy
 from eco.snapshots.naming import manifest_key
@@ -29,6 +32,8 @@ from tests.sim.stories import (
 from tests.sim.test_reverts_and_more import off, on
 
 if TYPE_CHECKING:
+    from collections.abc import Iterable
+
     from eco.core.model import Snapshot
     from eco.sim.machine import Machine
 
@@ -324,3 +329,54 @@ def test_a_follower_that_takes_no_snapshots_keeps_nobody_else_from_taking_them()
         await stage.until(lambda _: len(stage.judge.stored) > before, 120, "another is stored")
 
     told("abc", story, snapshots_every=60)
+
+
+async def warnings(stage: Stage, machines: Iterable[Machine], *, apart: float = 0.0) -> list[str]:
+    """They are told to stop, so many seconds `apart`: what is said against each final snapshot that they take."""
+    agents = []
+    for machine in machines:
+        assert machine.agent is not None
+        agents.append(machine.agent)
+        machine.stop_agent()
+        await stage.for_seconds(apart)
+    await stage.for_seconds(LONG)
+    last = [(agent.seen, agent.decision) for agent in agents]
+    return [
+        beyond_final(view_of(o), decision.memory)
+        for o, decision in last
+        if o is not None and decision is not None and isinstance(decision.step, Stop) and decision.step.final
+    ]
+
+
+@pytest.mark.parametrize("when", ["at once", "later", "by a new agent"])
+def test_a_survivor_that_is_stopped_before_it_has_frozen_says_what_its_snapshot_may_lack(when: str) -> None:
+    async def story(stage: Stage) -> None:
+        await stage.for_seconds(60)
+        survivor = followers(stage)[0]
+        others = sorted(set(stage.machines) - {survivor.name})
+        for name in others:
+            stage.take_away(name, gone=False)
+        if when == "by a new agent":
+            survivor.kill_agent()
+        await stage.for_seconds(0 if when == "at once" else 60)
+
+        (said,) = await warnings(stage, [survivor])
+
+        assert f"what only {others[0]} and {others[1]} held is not in it" in said
+
+    told("abc", story, loses=True)
+
+
+@pytest.mark.parametrize("names", ["a", "ab", "abc", "abcde"])
+@pytest.mark.parametrize("apart", [0.0, 2.0, 100.0])
+@pytest.mark.parametrize("leads", ["first", "last"])
+def test_a_stop_in_order_is_no_lost_quorum(names: str, apart: float, leads: str) -> None:
+    async def story(stage: Stage) -> None:
+        await stage.for_seconds(60)
+        machines = [leader(stage), *followers(stage)]
+
+        said = await warnings(stage, machines if leads == "first" else reversed(machines), apart=apart)
+
+        assert set(said) == {""}
+
+    told(names, story)

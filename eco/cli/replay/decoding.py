@@ -205,4 +205,5 @@ _MEMORY: dict[str, Read] = {
     "marks": _plain(dict[str, tuple[int, float]]),
     "slow_since": _plain(float | None),
     "let_go": _plain(frozenset[str]),
+    "accounted": _plain(frozenset[str]),
 }
