@@ -3470,6 +3470,13 @@ FOUND = (
         "tests/sim/test_data_on_a_share.py::test_it_is_awaited_and_gone_on_from_on_another_instance",
     ),
     mutant(
+        "found: a share is always named host:/path",
+        "eco/core/view/instances.py",
+        "ceph|cifs|glusterfs|smb3",
+        "nfs",
+        "tests/sim/test_data_on_a_share.py::test_so_is_a_share_of_another_kind",
+    ),
+    mutant(
         "found: a missing directory is an empty store",
         "snapshot/file.py",
         "        if not depth:\n",

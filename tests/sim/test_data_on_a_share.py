@@ -43,16 +43,16 @@ class OwnAnswer(Provider):
         return Group(instances, whole.desired, whole.gone)
 
 
-async def joined(stage: Stage) -> None:
+async def joined(stage: Stage, share: str = SHARE) -> None:
     stage.provider.desired = 3
-    stage.add("c", Volume(SHARE)).start_agent()
+    stage.add("c", Volume(share)).start_agent()
     await stage.until(healthy("abc"), WELL, "joined")
     await stage.for_seconds(100)
 
 
-async def awaited(stage: Stage) -> None:
+async def awaited(stage: Stage, share: str = SHARE) -> None:
     """Every instance has ended, and n is new."""
-    await joined(stage)
+    await joined(stage, share)
     await leave_only(stage, "c")
     stage.take_away("c", gone=True, kept=True)
     stage.provider.desired = 1
@@ -74,6 +74,11 @@ def test_it_is_awaited_and_gone_on_from_on_another_instance() -> None:
         await kept(stage, share)
 
     told("ab", story)
+
+
+@pytest.mark.parametrize("share", ["cifs=//filer/etcd,path=/c", "fuse.glusterfs=filer:etcd,path=/c"])
+def test_so_is_a_share_of_another_kind(share: str) -> None:
+    told("ab", lambda stage: awaited(stage, share), loses=True)
 
 
 def test_it_is_known_again_although_another_machine_has_mounted_it() -> None:

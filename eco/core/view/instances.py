@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from functools import cached_property
 
 from eco.core.model import Data, DataSet, Instance, Medium, Presence, Voter
@@ -125,8 +126,8 @@ class Instances(Facts):
 
 
 def _is_a_share(volume: str) -> bool:
-    """Whether it is a network file system: that is `host:/path` (fstab(5))."""
-    return ":/" in volume.partition(",path=")[0]
+    """Whether it is a network file system: `host:/path` (fstab(5)), or of a kind that has other names for that."""
+    return re.search(r":/|\b(ceph|cifs|glusterfs|smb3)=", volume.partition(",path=")[0]) is not None
 
 
 def _place(volume: str) -> str:
