@@ -1,4 +1,4 @@
-"""A part of what takes too long as a whole. CI tries another one with every change, so that nothing is left out for good."""
+"""A part of what takes too long as a whole. CI tries another with every change, so that none is left out for good."""
 
 from __future__ import annotations
 

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from typing import TYPE_CHECKING
+
 from tests.mutants.core import CORE
 from tests.mutants.found import FOUND
 from tests.mutants.judged import JUDGED
@@ -10,4 +12,7 @@ from tests.mutants.settings import SETTINGS
 from tests.mutants.traces import TRACES
 from tests.mutants.upkeep import UPKEEP
 
-MUTANTS = (*TRACES, *FOUND, *JUDGED, *PROTOCOL, *CORE, *SETTINGS, *UPKEEP)
+if TYPE_CHECKING:
+    from tests.mutants.mutant import Mutant
+
+MUTANTS: tuple[Mutant, ...] = (*TRACES, *FOUND, *JUDGED, *PROTOCOL, *CORE, *SETTINGS, *UPKEEP)
