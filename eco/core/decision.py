@@ -175,7 +175,7 @@ class Memory(Struct, frozen=True):
     let_go: frozenset[str] = frozenset()
     """As the leader's agent: who had its turn, and has not been seen to run since it stopped."""
     accounted: frozenset[Id] = frozenset()
-    """The members that were down when my etcd last served, or have told since that they stop."""
+    """The members that were down when a quorum was last seen to serve, or have told since that they stop."""
 
     def watched(self, now: float) -> float:
         """For how many seconds of this outage the registry was seen, and no sign of life in it."""

@@ -115,7 +115,7 @@ def _awake(memory: Memory, now: float) -> Memory:
 def _accounted(view: View, memory: Memory) -> frozenset[Id]:
     """A quorum that ends between the read and the question who is well was not down when it served."""
     voters = frozenset(m.id for m in view.voters)
-    down = voters - view.healthy if view.serving and has_quorum(voters, view.healthy) else memory.accounted
+    down = voters - view.healthy if view.quorum_seen and has_quorum(voters, view.healthy) else memory.accounted
     return down | {r.member_id for r in view.reports.values() if r.stopping}
 
 

@@ -90,7 +90,7 @@ def owes_final_in_a_hurry(view: View, policy: Policy) -> bool:
 def beyond_final(view: View, memory: Memory) -> str:
     """The clause that says what the final snapshot of a lost quorum's survivor may lack; "" after a stop in order."""
     pledge = view.disk.stamp.pledge if view.disk is not None and view.pledged else None
-    lost = {v.name for voters in view.voter_sets for v in voters if pledge is not None and v.member_id in pledge.lost}
+    lost = {v.name for voters in view.known_sets for v in voters if pledge is not None and v.member_id in pledge.lost}
     names = sorted(lost or _vanished(view, memory))
     return f"the quorum was lost before, and what only {listed(names)} held is not in it" if names else ""
 
@@ -98,7 +98,7 @@ def beyond_final(view: View, memory: Memory) -> str:
 def _vanished(view: View, memory: Memory) -> set[str]:
     """The voters that have not stopped in order, where they are enough to have acknowledged something without me."""
     names: set[str] = set()
-    for voters in () if view.quorum_seen else view.voter_sets:
+    for voters in () if view.quorum_seen else view.known_sets:
         others = [v for v in voters if v.member_id not in {view.my_id, *memory.accounted}]
         if has_quorum(voters, others):
             names |= {v.name for v in others}

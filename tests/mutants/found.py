@@ -3574,4 +3574,18 @@ FOUND = (
         "{view.my_id}",
         "tests/sim/test_final_snapshots.py::test_a_stop_in_order_is_no_lost_quorum",
     ),
+    mutant(
+        "found: the store alone tells a survivor whom it has lost",
+        "eco/core/stopping.py",
+        "else view.known_sets:",
+        "else view.voter_sets:",
+        "tests/sim/test_final_snapshots.py::test_so_does_one_whose_store_is_back_only_for_that_snapshot[waiting]",
+    ),
+    mutant(
+        "found: a stop is remembered of who serves again",
+        "eco/core/memory.py",
+        "if view.quorum_seen and has_quorum",
+        "if view.serving and has_quorum",
+        "tests/sim/test_final_snapshots.py::test_so_does_one_whose_etcd_was_off_while_another_was_restarted",
+    ),
 )

@@ -22,8 +22,10 @@ from tests.sim.stories import (
     destroy,
     followers,
     founded,
+    frozen,
     isolate,
     leader,
+    serving,
     stop_before_the_store_is_back,
     told,
     wipe,
@@ -363,6 +365,50 @@ def test_a_survivor_that_is_stopped_before_it_has_frozen_says_what_its_snapshot_
         (said,) = await warnings(stage, [survivor])
 
         assert f"what only {others[0]} and {others[1]} held is not in it" in said
+
+    told("abc", story, loses=True)
+
+
+@pytest.mark.parametrize("gone", [True, False], ids=["frozen", "waiting"])
+def test_so_does_one_whose_store_is_back_only_for_that_snapshot(*, gone: bool) -> None:
+    async def story(stage: Stage) -> None:
+        await stage.for_seconds(60)
+        survivor = followers(stage)[0]
+        for name in sorted(set(stage.machines) - {survivor.name}):
+            stage.take_away(name, gone=gone)
+        if gone:
+            await stage.until(frozen(survivor), WELL, "frozen", every=INSTANT)
+        stage.store.down, before = "503", len(stage.judge.stored)
+        await stage.for_seconds(60)
+        survivor.supervised = False
+        stage.later(20, stage.store.recover)
+
+        (said,) = await warnings(stage, [survivor])
+
+        assert len(stage.judge.stored) > before
+        assert "the quorum was lost before" in said
+
+    told("abc", story, loses=True)
+
+
+def test_so_does_one_whose_etcd_was_off_while_another_was_restarted() -> None:
+    async def story(stage: Stage) -> None:
+        await stage.for_seconds(60)
+        survivor, other = followers(stage)
+        survivor.set_paused(paused=True)
+        survivor.kill_etcd()
+        other.stop_agent()
+        await stage.for_seconds(LONG)
+        other.supervise()
+        await stage.for_seconds(LONG)
+        assert serving(stage)
+        for name in sorted(set(stage.machines) - {survivor.name}):
+            stage.take_away(name, gone=False)
+        await stage.for_seconds(60)
+
+        (said,) = await warnings(stage, [survivor])
+
+        assert "the quorum was lost before" in said
 
     told("abc", story, loses=True)
 
