@@ -14,6 +14,7 @@ from eco.core import apart, forgetting
 from eco.core.claims import ORIGINAL, copied
 from eco.core.decision import CHARTER, Cautions
 from eco.core.model import MEMBER, Data, DataSet, Holding, Running
+from eco.core.outsiders import late_holders
 from eco.core.situation import disowned
 
 if TYPE_CHECKING:
@@ -71,7 +72,8 @@ def _offered(view: View, told: Cautions) -> tuple[DataSet, ...]:
     """Who is silent, or may lack its volume, takes back nothing."""
     if view.quorum_seen:
         return ()
-    telling = {name: r for name, r in sorted(view.reports.items()) if r.holding is not Holding.LATE}
+    late = late_holders(view, told.offered)
+    telling = {n: r for n, r in sorted(view.reports.items()) if r.holding is not Holding.LATE and n not in late}
     sets = [s for s in told.offered if s.holder not in telling]
     for name, r in telling.items():
         log = DataSet(name, MEMBER, r.generation, r.incarnation, r.last_term, r.last_index, "", r.registry_id)

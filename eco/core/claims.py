@@ -20,11 +20,13 @@ from eco.core.outsiders import (
     is_left_out,
     is_witness,
     last_learners,
+    late_holders,
     late_learners,
     leavers,
     left_out,
     off_their_volumes,
     strangers,
+    told_of,
     unmounted,
     unvouched,
 )
@@ -372,8 +374,8 @@ def _fallen_silent(view: View, memory: Memory, policy: Policy) -> str:
     """Who is no voter, and has told of more than the best that is here, is awaited as a voter is."""
     if not _may_gain(view, memory, policy) or any(order.accept_data_loss for order in view.orders):
         return ""
-    source = best(view)
-    return awaited_for(view, [s for s in memory.cautions.offered if source is None or beyond(s, source)])
+    source, told = best(view), told_of(view, memory.cautions.offered)
+    return awaited_for(view, [s for s in told if source is None or beyond(s, source)])
 
 
 def _unread_asides(view: View, memory: Memory, policy: Policy) -> str:
@@ -390,14 +392,16 @@ def _unread_asides(view: View, memory: Memory, policy: Policy) -> str:
 
 
 def awaited_for(view: View, more: Collection[DataSet]) -> str:
-    """Those of the holders of more data that are no voters, are silent, and may return; and the way out."""
+    """Those of the holders of more data that are no voters, are silent or off their volumes, and may return; and the
+    way out."""
     voters = {v.name for voters in view.voter_sets for v in voters}
-    silent = sorted({s.holder for s in more if _may_return(view, s)} - voters - view.inspected)
+    late = late_holders(view, more) - view.named_lost
+    silent = sorted({s.holder for s in more if _may_return(view, s)} - voters - (view.inspected - late))
     if not silent:
         return ""
-    way_out = f"--lost {silent[0]}" if silent[0] in strangers(view) else "--yes"
+    way_out = f"--lost {silent[0]}" if view.presence(silent[0]) is Presence.PRESENT else "--yes"
     where = f" ({ON_A_SHARE})" if any(s.holder == silent[0] and view.is_left_on_a_share(s) for s in more) else ""
-    doubt = f"which has told of more than is here{where}"
+    doubt = f"which has told of more than is here{', on a volume that is not mounted' if silent[0] in late else where}"
     return f"awaiting {listed(silent)}, {doubt}; or go on without: eco recover {way_out}"
 
 

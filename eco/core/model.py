@@ -1005,7 +1005,7 @@ class Report(Struct, frozen=True):
     set_back: bool = False
     """Its disk was seen to be set back in this outage."""
     unheard: tuple[DataSet, ...] = ()
-    """What peers that are silent have told it that they hold, in this outage."""
+    """What peers that are silent, or off their volumes, have told it that they hold, in this outage."""
     last_learners: tuple[Voter, ...] = ()
     """Who was a learner when it last saw a quorum serve, and on which volume."""
     borrows: Loan | None = None

@@ -19,7 +19,7 @@ if TYPE_CHECKING:
     from collections.abc import Collection
 
     from eco.core.decision import Memory
-    from eco.core.model import Voter
+    from eco.core.model import DataSet, Voter
 
 
 def strangers(view: View) -> list[str]:
@@ -66,6 +66,20 @@ def off_their_volumes(view: View, members: Collection[Voter]) -> set[str]:
 def late_learners(view: View, remembered: Collection[Voter] = ()) -> set[str]:
     """The listed instances that tell of no data, and not of the volume on which they were learners."""
     return off_their_volumes(view, last_learners(view, remembered)) & _dataless(view)
+
+
+def told_of(view: View, remembered: Collection[DataSet] = ()) -> tuple[DataSet, ...]:
+    """What nodes have said that they hold, as I or a peer remember: I may have come since."""
+    return (*remembered, *(s for r in view.reports.values() if not view.is_alien(r) for s in r.unheard))
+
+
+def late_holders(view: View, held: Collection[DataSet]) -> set[str]:
+    """The holders that tell of no data, and not of the volume on which this lay, and which may yet be mounted."""
+    told = {name: (r.holding, r.volume) for name, r in view.reports.items()}
+    told[view.o.me] = view.holding, view.my_volume
+    empty = {name: volume for name, (holding, volume) in told.items() if not holding.is_something}
+    off = (s for s in held if s.holder in empty and s.volume not in ("", empty[s.holder]))
+    return {s.holder for s in off if view.medium_of(s.holder) is not Medium.EPHEMERAL and not view.knows_no(s.volume)}
 
 
 def left_out(view: View, members: Collection[Voter]) -> set[str]:

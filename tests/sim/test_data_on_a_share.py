@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 from dataclasses import replace
+from typing import TYPE_CHECKING
 
 import pytest
 
-from eco.core.model import Group
+from eco.core.model import Group, Medium
 from eco.sim.disk import Volume
 from eco.sim.stage import Provider, Stage, healthy
 from tests.sim.stories import (
@@ -22,14 +23,22 @@ from tests.sim.stories import (
     lasting_learner,
     leader,
     leave_only,
+    mount_late,
     played,
     serving,
     told,
+    wipe,
 )
-from tests.sim.test_members_off_the_record import left_with
+from tests.sim.test_members_off_the_record import awaited_while_its_volume_is_late, left_with
+from tests.sim.test_other_times import put_back
 from tests.sim.test_removed_members import kept, removed
 from tests.sim.test_restored_stores import recover
-from tests.sim.test_set_back import images
+from tests.sim.test_reverts_and_more import off, on
+from tests.sim.test_set_back import images, power_cycled
+from tests.sim.test_who_had_come_how_far import serves
+
+if TYPE_CHECKING:
+    from eco.sim.machine import Machine
 
 SHARE = "nfs4=filer:/etcd,path=/c"
 
@@ -132,24 +141,30 @@ def test_nor_does_a_copy_whose_node_has_only_the_stamp_to_go_by(provider: str) -
     told("ab", story, snapshots_every=60)
 
 
+async def known_by_its_word(stage: Stage, share: Volume) -> Machine:
+    """The only voter that is left, to which the learner d has told of more. The store has refused d's record, and that
+    voter was cut off as it came."""
+    await stage.for_seconds(20)
+    cluster, behind = serving(stage), followers(stage)[0]
+    stage.store.cut.add(leader(stage).name)  # so it stays a learner
+    stage.store.readers.add("d")
+    stage.provider.desired, learner = 4, stage.add("d", share)
+    learner.start_agent()
+    await stage.until(lambda _: len(cluster.members) == 4, WELL, "let in", every=INSTANT)
+    behind.kill_etcd()  # the next one tells nothing without a quorum
+    await left_with(stage, behind, learner)
+    learner.power_on()
+    await stage.until(lambda _: frozen(learner)(stage) and frozen(behind)(stage), WELL, "frozen", every=INSTANT)
+    learner.set_paused(paused=True)  # as if its data took long to be made ready
+    await stage.for_seconds(40)
+    return behind
+
+
 @pytest.mark.parametrize("end", ["mounted", "order"])
 def test_a_learner_that_is_known_only_by_what_it_has_told_is_awaited(end: str) -> None:
-    """The store has refused its record, and the survivor was cut off as it came."""
-
     async def story(stage: Stage) -> None:
-        await stage.for_seconds(20)
-        cluster, behind, share = serving(stage), followers(stage)[0], Volume(SHARE)
-        stage.store.cut.add(leader(stage).name)  # so it stays a learner
-        stage.store.readers.add("d")
-        stage.provider.desired, learner = 4, stage.add("d", share)
-        learner.start_agent()
-        await stage.until(lambda _: len(cluster.members) == 4, WELL, "let in", every=INSTANT)
-        behind.kill_etcd()  # the next one tells nothing without a quorum
-        await left_with(stage, behind, learner)
-        learner.power_on()
-        await stage.until(lambda _: frozen(learner)(stage) and frozen(behind)(stage), WELL, "frozen", every=INSTANT)
-        learner.set_paused(paused=True)  # as if its data took long to be made ready
-        await stage.for_seconds(40)
+        share = Volume(SHARE)
+        behind = await known_by_its_word(stage, share)
 
         stage.take_away("d", gone=True, kept=True)
         await stage.for_seconds(LONG)
@@ -165,6 +180,118 @@ def test_a_learner_that_is_known_only_by_what_it_has_told_is_awaited(end: str) -
             await kept(stage, share)
 
     told("abc", story, loses=end == "order")
+
+
+def test_a_newcomer_that_has_never_heard_it_awaits_it_too() -> None:
+    """The voter's disk is lost, too, so that it is for the first by name to go on from a snapshot."""
+
+    async def story(stage: Stage) -> None:
+        share = Volume(SHARE)
+        behind = await known_by_its_word(stage, share)
+
+        stage.take_away("d", gone=True, kept=True)
+        behind.volume.wipe()
+        stage.add("A").start_agent()
+        await stage.for_seconds(3 * LONG)
+        assert generations(stage) == [1]
+
+        share.paused = False
+        stage.add("o", stage.away.pop(SHARE)).start_agent()
+
+        await kept(stage, share)
+
+    told("abc", story)
+
+
+@pytest.mark.parametrize("returns", [True, False], ids=["mounted", "order"])
+def test_what_it_has_told_is_not_taken_back_by_an_empty_mount_point(*, returns: bool) -> None:
+    async def story(stage: Stage) -> None:
+        share = Volume(SHARE)
+        await known_by_its_word(stage, share)
+        share.paused = False
+        stage.store.readers.clear()
+
+        await awaited_while_its_volume_is_late(stage, stage.machines["d"], returns=returns)
+
+    told("abc", story, loses=not returns)
+
+
+@pytest.mark.parametrize("fate", ["wiped", "deleted", "ephemeral"])
+def test_it_is_taken_back_where_that_volume_is_no_more(fate: str) -> None:
+    stage = Stage(SEED, "abc")
+    stage.provider.claims = fate == "deleted"
+
+    async def story() -> None:
+        stage.start()
+        await stage.until(healthy("abc"), WELL, "born")
+        await known_by_its_word(stage, Volume("v-d"))
+        learner = stage.machines["d"]
+
+        if fate == "wiped":
+            wipe(learner)
+        else:
+            stage.provider.medium = Medium.EPHEMERAL if fate == "ephemeral" else Medium.PERSISTENT
+            del learner.volumes[mount_late(learner).id]
+
+        await stage.until(founded(2), WELL, "recovered")
+
+    played(stage, story, loses=True)
+
+
+@pytest.mark.parametrize("end", ["mounted", "order"])
+def test_images_await_the_share_of_a_learner_that_has_told_of_more(end: str) -> None:
+    async def story(stage: Stage) -> None:
+        stage.away["v-d"] = Volume(SHARE)
+        before = await power_cycled(stage)
+        await stage.for_seconds(60)
+        await lasting_learner(stage, on_record=False)
+        await stage.for_seconds(20)
+        off(stage)
+        stage.store.recover()
+        put_back(stage, before, "abc")
+        on(stage, "d")
+        await stage.for_seconds(3)
+        on(stage)
+        await stage.until(frozen(stage.machines["a"]), WELL, "frozen", every=INSTANT)
+
+        stage.take_away("d", gone=True, kept=True)
+        await stage.for_seconds(3 * LONG)
+        assert not serves(stage)
+        assert "its data lies on a share" in stage.scene()
+
+        if end == "order":
+            stage.judge.obeying = True
+            await recover(stage, "a")
+        else:
+            stage.add("o", stage.away.pop(SHARE)).start_agent()
+        await stage.until(serves, WELL, "it goes on")
+
+    told("abc", story, loses=end == "order")
+
+
+def test_data_that_was_moved_to_a_share_is_awaited_where_the_provider_knows_less_than_it_could() -> None:
+    async def story(stage: Stage) -> None:
+        await stage.for_seconds(60)
+        stage.provider.partial, c = "the volumes cannot be asked for", stage.machines["c"]
+        c.lose_power()
+        share = replace(images(stage)["c"], id=SHARE)
+        c.volumes.clear()
+        c.mount(share)
+        await stage.for_seconds(LONG)
+
+        await leave_only(stage, "c")
+        stage.take_away("c", gone=True, kept=True)
+        stage.provider.partial, stage.provider.desired = "", 1
+        stage.add("n").start_agent()
+        await stage.for_seconds(2 * LONG)
+        assert generations(stage) == [1]
+
+        stage.provider.desired = 2
+        stage.add("o", stage.away.pop(SHARE)).start_agent()
+
+        await kept(stage, share)
+
+    told("abc", story)
 
 
 @pytest.mark.parametrize("attaches", [True, False], ids=["with a root volume", "without"])

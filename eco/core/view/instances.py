@@ -83,21 +83,25 @@ class Instances(Facts):
     def deleted(self, voter: Voter) -> bool:
         """Whether the volume of this voter's data exists no more, by a provider that knows all volumes of its kind and
         was the voter's own."""
-        if self.group is None or "" in (self.group.identity, voter.volume) or voter.account != self.group.identity:
+        return self.group is not None and voter.account == self.group.identity and self.knows_no(voter.volume)
+
+    def knows_no(self, volume: str) -> bool:
+        """Whether the provider knows all volumes of this kind, and not this one."""
+        if self.group is None or "" in (self.group.identity, volume):
             return False
-        kinds = {volume.partition("=")[0] for volume in self.group.volumes}
-        told = voter.volume.partition(",")[0]  # what the filesystem says may follow
+        kinds = {each.partition("=")[0] for each in self.group.volumes}
+        told = volume.partition(",")[0]  # what the filesystem says may follow
         return told.partition("=")[0] in kinds and told not in self.group.volumes
 
     @cached_property
     def my_volume(self) -> str:
         """The volume identity of my data directory: the provider's word and the filesystem's, for what is attached need
         not be mounted, nor where my configuration points. While the provider is silent, what my stamp says stands;
-        but not a share on which the filesystem does not find me: a copy has that stamp, too."""
+        but not where the data has come from a share, or onto one: a copy has that stamp, too."""
         if self.disk is None:
             return self.group.volume if self.group else ""
         stamped, found = self.disk.stamp.volume, _place(self.disk.volume)
-        is_a_copy = _is_a_share(stamped) and not (found and _place(stamped).endswith(found))
+        is_a_copy = (_is_a_share(stamped) or _is_a_share(found)) and not (found and _place(stamped).endswith(found))
         if (self.group is None or self.group.partial) and stamped and not is_a_copy:
             return stamped
         told = self.group.volume if self.group else ""
