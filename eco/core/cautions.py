@@ -14,7 +14,7 @@ from eco.core import apart, forgetting
 from eco.core.claims import ORIGINAL, copied
 from eco.core.decision import CHARTER, Cautions
 from eco.core.model import MEMBER, Data, DataSet, Holding, Running
-from eco.core.outsiders import late_holders
+from eco.core.outsiders import telling
 from eco.core.situation import disowned
 
 if TYPE_CHECKING:
@@ -72,10 +72,10 @@ def _offered(view: View, told: Cautions) -> tuple[DataSet, ...]:
     """Who is silent, or may lack its volume, takes back nothing."""
     if view.quorum_seen:
         return ()
-    late = late_holders(view, told.offered)
-    telling = {n: r for n, r in sorted(view.reports.items()) if r.holding is not Holding.LATE and n not in late}
-    sets = [s for s in told.offered if s.holder not in telling]
-    for name, r in telling.items():
+    heard = telling(view, told.offered)
+    sets = [s for s in told.offered if s.holder not in heard]
+    for name in sorted(heard & view.reports.keys()):
+        r = view.reports[name]
         log = DataSet(name, MEMBER, r.generation, r.incarnation, r.last_term, r.last_index, "", r.registry_id)
         held = (log, *r.aside) if r.generation and r.last_index and not view.is_alien(r) else r.aside
         sets += (replace(s, volume=r.volume) for s in held)
@@ -127,7 +127,7 @@ def _outvoted(view: View, memory: Memory, policy: Policy) -> str:
 def _committed(view: View, memory: Memory) -> tuple[int, int]:
     if view.quorum_seen:
         return 0, 0
-    return (view.generation, forgetting.ever_committed(view, memory)) if view.generation else memory.cautions.committed
+    return (view.generation, forgetting.heard_committed(view, memory)) if view.generation else memory.cautions.committed
 
 
 def _is_moot(view: View) -> bool:

@@ -14,7 +14,7 @@ from eco.core.breaches import forgetful
 from eco.core.claims import awaited_for, leaderless, missed, or_lost
 from eco.core.decision import Lack
 from eco.core.model import MEMBER, Holding, Stopped
-from eco.core.outsiders import strangers
+from eco.core.outsiders import strangers, told_of
 from eco.core.quorum import majority
 from eco.core.seeding import listed
 from eco.core.view import LOST
@@ -102,6 +102,11 @@ def _most_lack(view: View, voters: tuple[Voter, ...], committed: int) -> bool:
 
 def ever_committed(view: View, memory: Memory) -> int:
     """The highest raft index that anything has called committed in this outage: who falls silent takes nothing back."""
+    return max(heard_committed(view, memory), view.recalled)
+
+
+def heard_committed(view: View, memory: Memory) -> int:
+    """That which I have heard myself. No more is remembered: a peer's word that came back to it would never end."""
     generation, index = memory.cautions.committed
     return max(view.committed, index if generation == view.generation else 0)
 
@@ -216,7 +221,8 @@ def _awaited(view: View, committed: int, *, patient: bool) -> str:
 def _off_the_record(view: View, memory: Memory) -> str:
     """A learner that has told of more than any log here holds, and is silent."""
     reach = max(view.logs.values(), default=0)
-    ours = (s for s in memory.cautions.offered if s.generation == view.generation and s.place == MEMBER)
+    told = told_of(view, memory.cautions.offered)
+    ours = (s for s in told if s.generation == view.generation and s.place == MEMBER)
     return awaited_for(view, [s for s in ours if s.last_index > reach])
 
 

@@ -10,7 +10,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from eco.core.apart import strays
-from eco.core.model import Medium, Presence
+from eco.core.model import Holding, Medium, Presence
 from eco.core.seeding import excused
 from eco.core.survivors import data_sets, removals
 from eco.core.view import Evidence, View
@@ -80,6 +80,13 @@ def late_holders(view: View, held: Collection[DataSet]) -> set[str]:
     empty = {name: volume for name, (holding, volume) in told.items() if not holding.is_something}
     off = (s for s in held if s.holder in empty and s.volume not in ("", empty[s.holder]))
     return {s.holder for s in off if view.medium_of(s.holder) is not Medium.EPHEMERAL and not view.knows_no(s.volume)}
+
+
+def telling(view: View, held: Collection[DataSet]) -> set[str]:
+    """The nodes whose word takes the place of what they have told of before: not who is silent, or may lack its
+    volume."""
+    holdings = {name: r.holding for name, r in view.reports.items()} | {view.o.me: view.holding}
+    return {name for name, holding in holdings.items() if holding is not Holding.LATE} - late_holders(view, held)
 
 
 def left_out(view: View, members: Collection[Voter]) -> set[str]:

@@ -17,7 +17,7 @@ from eco.core.claims import ON_A_SHARE, UNLISTED, copied, electing, leaderless, 
 from eco.core.decision import CHARTER, Memory, Situation
 from eco.core.forgetting import gathering, outvoted
 from eco.core.model import SHUT_OUT, Data, Exit, Holding, Medium, Presence, Running, Stopped, Verdict
-from eco.core.outsiders import strangers
+from eco.core.outsiders import strangers, telling, told_of
 from eco.core.seeding import listed, may_have_served, obstacle_to_birth
 from eco.core.setback import unborn
 from eco.core.sight import Unknown
@@ -347,18 +347,18 @@ def _unclaimed(view: View, memory: Memory) -> str:
 
 
 def _outdated(view: View, memory: Memory) -> str:
-    """A peer has told of a newer generation, and is silent or may lack its volume, while the store fails or has lost
+    """A node has told of a newer generation, and is silent or may lack its volume, while the store fails or has lost
     that charter."""
-    telling = {name for name, report in view.reports.items() if report.holding is not Holding.LATE}
-    for s in memory.cautions.offered:
+    told = told_of(view, memory.cautions.offered)
+    for s in told:
         listed_ = view.group is None or view.presence(s.holder) is Presence.PRESENT
         given_up = s.holder in view.named_lost or (view.orders != () and not listed_)
         newer = s.registry_id == view.my_registry != "" and s.generation > view.newest > 0
-        if newer and s.holder not in telling and not given_up:
+        if newer and s.holder not in telling(view, told) and not given_up:
             word = f"eco recover {f'--lost {s.holder}' if listed_ else '--yes'}"
             # No order can name anybody in a registry that has lost the charter of my own data.
             nameless = listed_ and view.registry is not None and not view.founded_since(view.generation)
-            way_out = f"if that lives nowhere: {UNLEARN if nameless else word}"
+            way_out = f"if that lives nowhere: {f'on every node, {UNLEARN}' if nameless else word}"
             return f"awaiting {s.holder}, which has told of generation {s.generation}, or its charter; {way_out}"
     return ""
 

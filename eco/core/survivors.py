@@ -114,7 +114,7 @@ def complete(view: View, memory: Memory) -> bool:
     """Whether the frozen logs prove that nothing is missing, and nobody has called more committed than they reach."""
     generation, index = memory.cautions.committed
     reach = max((s.last_index for s in data_sets(view) if s.generation == generation), default=0)
-    return lossless(view) and not vanished(view) and (generation != view.newest or index <= reach)
+    return lossless(view) and not vanished(view) and (generation != view.newest or max(index, view.recalled) <= reach)
 
 
 def needs_snapshots(view: View, memory: Memory) -> bool:

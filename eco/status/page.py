@@ -33,7 +33,7 @@ from eco.core.model import (
     Verdict,
     Work,
 )
-from eco.core.outsiders import late_holders
+from eco.core.outsiders import telling
 from eco.core.renewal import unfit
 from eco.core.sight import Known, Unknown
 from eco.core.speech import in_force, is_clear, is_equipped
@@ -256,7 +256,7 @@ def _report(o: Observation, d: Decision, holding: Holding, *, volume: str, waiti
     work = o.work if o.work.number == (side.number if side else view.next_number) else Work()
     offer = offered(disk, o.work, side.number) if disk and side else disk
     shortened = offer is not None and disk is not None and offer.last_index < disk.last_index
-    telling = view.reports.keys() - late_holders(view, told.offered)
+    heard = telling(view, told.offered)
     return Report(
         name=o.me,
         incarnation=stamp.incarnation if stamp else "",
@@ -315,7 +315,7 @@ def _report(o: Observation, d: Decision, holding: Holding, *, volume: str, waiti
         misplaced=disk.misplaced if disk else "",
         ever_committed=told.committed[1] if told.committed[0] == view.newest else 0,
         set_back=told.set_back,
-        unheard=tuple(each for each in told.offered if each.holder not in telling),
+        unheard=tuple(each for each in told.offered if each.holder not in heard),
         last_learners=told.last_learners,
         suspects=o.upkeep.suspects,
         judges=o.upkeep.judges,

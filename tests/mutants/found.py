@@ -688,7 +688,7 @@ FOUND = (
         "found: a log without its tail proves that nothing is lost",
         (
             Edit("eco/core/survivors.py", " or report.shortened else", " else"),
-            Edit("eco/core/survivors.py", "generation != view.newest or index <= reach", "True"),
+            Edit("eco/core/survivors.py", "generation != view.newest or max(index, view.recalled) <= reach", "True"),
         ),
         (
             "tests/sim/test_traces_of_recoveries.py::test_a_log_whose_tail_is_dropped_does_not_prove_that_nothing_is_lost",
@@ -851,7 +851,7 @@ FOUND = (
     mutant(
         "found: young images prove that nothing is missing",
         "eco/core/survivors.py",
-        "generation != view.newest or index <= reach",
+        "generation != view.newest or max(index, view.recalled) <= reach",
         "True",
         "tests/sim/test_sources_that_blink.py::test_a_plain_order_awaits_who_has_told_young_images_of_more_and_what_is_lost_with_it_is_said",
     ),
@@ -872,7 +872,7 @@ FOUND = (
     mutant(
         "found: a peer without its volume takes back the newer generation",
         "eco/core/situation.py",
-        "s.holder not in telling",
+        "s.holder not in telling(view, told)",
         "s.holder not in view.reports",
         "tests/sim/test_sources_that_blink.py::test_images_stay_off_when_the_peer_that_told_of_a_newer_generation_lacks_its_volume",
     ),
@@ -3611,10 +3611,39 @@ FOUND = (
     ),
     mutant(
         "found: an empty mount point takes back what was told",
-        "eco/core/cautions.py",
-        " and n not in late",
+        "eco/core/outsiders.py",
+        " - late_holders(view, held)",
         "",
         "tests/sim/test_data_on_a_share.py::test_what_it_has_told_is_not_taken_back_by_an_empty_mount_point[mounted]",
+        "tests/sim/test_sources_that_blink.py::test_so_they_do_when_no_record_of_the_old_copy_expects_that_peer_on_a_volume",
+    ),
+    mutant(
+        "found: images start although a peer has heard of a learner that has more",
+        "eco/core/forgetting.py",
+        "told_of(view, memory.cautions.offered)",
+        "memory.cautions.offered",
+        "tests/sim/test_sources_that_blink.py::test_so_do_those_that_have_only_a_peers_word_for_it",
+    ),
+    mutant(
+        "found: young images start although a peer has heard more called committed",
+        "eco/core/forgetting.py",
+        ", view.recalled)",
+        ", 0)",
+        "tests/sim/test_sources_that_blink.py::test_young_images_that_have_only_a_peers_word_for_more_await_who_has_it[True]",
+    ),
+    mutant(
+        "found: young images tell of no loss although a peer has heard more called committed",
+        "eco/core/survivors.py",
+        "max(index, view.recalled)",
+        "index",
+        "tests/sim/test_sources_that_blink.py::test_young_images_that_have_only_a_peers_word_for_more_await_who_has_it[False]",
+    ),
+    mutant(
+        "found: images start although a peer has heard of a newer generation",
+        "eco/core/situation.py",
+        "told_of(view, memory.cautions.offered)",
+        "memory.cautions.offered",
+        "tests/sim/test_sources_that_blink.py::test_so_do_images_that_have_only_a_peers_word_for_the_newer_generation[fails]",
     ),
     mutant(
         "found: who has told of more is awaited on a volume that is deleted",

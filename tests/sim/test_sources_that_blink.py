@@ -148,6 +148,37 @@ def test_a_plain_order_awaits_who_has_told_young_images_of_more_and_what_is_lost
     told("abc", story, snapshots_every=100 * OFTEN, loses=True)
 
 
+@pytest.mark.parametrize("returns", [True, False])
+def test_young_images_that_have_only_a_peers_word_for_more_await_who_has_it(*, returns: bool) -> None:
+    async def story(stage: Stage) -> None:
+        await stage.for_seconds(15)
+        stage.store.down = "503"
+        before = await power_cycled(stage)
+        await stage.for_seconds(25)
+        await stage.until(in_step("e"), WELL, "in step", every=INSTANT)
+        off(stage)
+        stage.store.recover()
+        put_back(stage, before, "abcd")
+        on(stage, "de")
+        await stage.for_seconds(30)
+
+        off(stage, "e")
+        on(stage, "abc")
+        await stage.for_seconds(LONG)
+
+        assert not serves(stage)
+        if returns:
+            on(stage, "e")
+            await stage.until(healthy("abcde"), WELL, "well")
+        else:
+            stage.judge.obeying = True
+            await recover(stage, "a", "e")
+            await stage.until(founded(2), WELL, "recovered")
+            assert stage.judge.charters[2].loss is not None
+
+    told("abcde", story, snapshots_every=100 * OFTEN, loses=not returns)
+
+
 @pytest.mark.parametrize(("returns", "listed"), [(True, True), (False, True), (True, False)])
 def test_images_await_a_learner_that_has_told_of_more_and_falls_silent(*, returns: bool, listed: bool) -> None:
     """While the provider lists it, it is awaited for that alone."""
@@ -183,6 +214,33 @@ def test_images_await_a_learner_that_has_told_of_more_and_falls_silent(*, return
         await stage.until(serves, WELL, "it goes on")
 
     told("abc", story, snapshots_every=100 * OFTEN, loses=not returns)
+
+
+def test_so_do_those_that_have_only_a_peers_word_for_it() -> None:
+    async def story(stage: Stage) -> None:
+        before = await power_cycled(stage)
+        await stage.for_seconds(2 * OFTEN)
+        await lasting_learner(stage, on_record=False)
+        await stage.for_seconds(20)
+        await stage.until(in_step("d"), WELL, "in step", every=INSTANT)
+        off(stage)
+        stage.store.recover()
+        put_back(stage, before, "abc")
+        on(stage, "ad")
+        await stage.for_seconds(10)
+
+        isolate(stage, "d")
+        on(stage, "bc")
+        await stage.for_seconds(1)
+        stage.provider.down = True
+        await stage.for_seconds(LONG)
+
+        assert not serves(stage)
+        stage.provider.heal()
+        stage.network.heal()
+        await stage.until(serves, WELL, "it goes on")
+
+    told("abc", story, snapshots_every=100 * OFTEN)
 
 
 async def images_beside_a_newer_generation(stage: Stage, store: str) -> None:
@@ -243,6 +301,71 @@ def test_images_stay_off_when_the_peer_that_told_of_a_newer_generation_lacks_its
         await stage.until(healthy("abc"), WELL, "well")
 
     told("abc", story)
+
+
+def test_so_they_do_when_no_record_of_the_old_copy_expects_that_peer_on_a_volume() -> None:
+    """d has taken the place of c since, and takes its empty mount point for a new disk."""
+
+    async def story(stage: Stage) -> None:
+        before, copy = await power_cycled(stage), dict(stage.store.objects)
+        destroy(stage, "c")
+        late = stage.add("d")
+        late.start_agent()
+        await stage.until(healthy("abd"), WELL, "replaced")
+        for name in "ab":
+            wipe(stage.machines[name])
+        await stage.until(founded(2), WELL, "recovered")
+        await stage.until(healthy("abd"), WELL, "well")
+        await stage.until(in_step("d"), WELL, "in step", every=INSTANT)
+        off(stage, "ab")
+        put_back(stage, before, "ab")
+        restore(stage, copy)
+        on(stage, "ab")
+        await stage.for_seconds(60)
+
+        volume = mount_late(late)
+        await stage.for_seconds(LONG)
+
+        assert not serves(stage)
+        late.mount(volume)
+        await stage.for_seconds(10)
+        await recover(stage, "d")
+        await stage.until(healthy("abd"), WELL, "well")
+
+    told("abc", story)
+
+
+@pytest.mark.parametrize("store", ["fails", "is an old copy"])
+def test_so_do_images_that_have_only_a_peers_word_for_the_newer_generation(store: str) -> None:
+    async def story(stage: Stage) -> None:
+        before, copy = await power_cycled(stage), dict(stage.store.objects)
+        for name in "abcd":
+            wipe(stage.machines[name])
+        await stage.until(founded(2), WELL, "recovered")
+        await stage.until(healthy("abcde"), WELL, "well")
+        await stage.until(in_step("e"), WELL, "in step", every=INSTANT)
+        off(stage, "abcd")
+        put_back(stage, before, "abcd")
+        if store == "fails":
+            stage.store.down = "503"
+        else:
+            restore(stage, copy)
+        on(stage, "a")
+        await stage.for_seconds(60)
+
+        isolate(stage, "e")
+        on(stage, "bcd")
+        await stage.for_seconds(LONG)
+
+        assert not serves(stage)
+        stage.network.heal()
+        stage.store.recover()
+        if store != "fails":
+            await stage.for_seconds(10)
+            await recover(stage, "e")
+        await stage.until(healthy("abcde"), WELL, "well")
+
+    told("abcde", story)
 
 
 def test_a_provider_that_fails_makes_no_plain_order_give_up_who_told_of_a_newer_generation() -> None:

@@ -54,6 +54,11 @@ class Logs(Rosters):
         logs = (each.committed for each in (self.disk, *self.kin) if each is not None)
         return max([self.surely_committed, *logs])
 
+    @property
+    def recalled(self) -> int:
+        """The same as my peers remember it of this outage: I may have come since."""
+        return max((r.ever_committed for r in self.kin if r.newest == self.generation), default=0)
+
     @cached_property
     def surely_committed(self) -> int:
         """That by the last sign of life, the members' own logs, and every etcd that was never off. A copy may have gone
