@@ -77,7 +77,8 @@ def _offered(view: View, told: Cautions) -> tuple[DataSet, ...]:
     for name in sorted(heard & view.reports.keys()):
         r = view.reports[name]
         log = DataSet(name, MEMBER, r.generation, r.incarnation, r.last_term, r.last_index, "", r.registry_id)
-        held = (log, *r.aside) if r.generation and r.last_index and not view.is_alien(r) else r.aside
+        has_log = r.last_index or r.holding is Holding.RUNNING  # an etcd without a quorum may be slow to say how long
+        held = (log, *r.aside) if r.generation and has_log and not view.is_alien(r) else r.aside
         sets += (replace(s, volume=r.volume) for s in held)
     return tuple(sets)
 

@@ -69,8 +69,10 @@ def late_learners(view: View, remembered: Collection[Voter] = ()) -> set[str]:
 
 
 def told_of(view: View, remembered: Collection[DataSet] = ()) -> tuple[DataSet, ...]:
-    """What nodes have said that they hold, as I or a peer remember: I may have come since."""
-    return (*remembered, *(s for r in view.reports.values() if not view.is_alien(r) for s in r.unheard))
+    """What nodes have said that they hold, as I or a peer remember: I may have come since. A peer may not see the
+    quorum that ends it, nor have had the store that tells another cluster's data from ours."""
+    heard = () if view.quorum_seen else (s for r in view.reports.values() if not view.is_alien(r) for s in r.unheard)
+    return (*remembered, *(s for s in heard if not view.is_another(s.registry_id)))
 
 
 def late_holders(view: View, held: Collection[DataSet]) -> set[str]:
@@ -78,7 +80,8 @@ def late_holders(view: View, held: Collection[DataSet]) -> set[str]:
     told = {name: (r.holding, r.volume) for name, r in view.reports.items()}
     told[view.o.me] = view.holding, view.my_volume
     empty = {name: volume for name, (holding, volume) in told.items() if not holding.is_something}
-    off = (s for s in held if s.holder in empty and s.volume not in ("", empty[s.holder]))
+    ours = (s for s in held if not view.is_another(s.registry_id))
+    off = (s for s in ours if s.holder in empty and s.volume not in ("", empty[s.holder]))
     return {s.holder for s in off if view.medium_of(s.holder) is not Medium.EPHEMERAL and not view.knows_no(s.volume)}
 
 

@@ -753,7 +753,7 @@ FOUND = (
     mutant(
         "found: another cluster's old data is recovered from",
         "eco/core/view/facts.py",
-        "if not self._is_another(s.registry_id))",
+        "if not self.is_another(s.registry_id))",
         "if True)",
         "tests/sim/test_another_clusters_store.py::test_what_it_has_left_on_a_newcomers_disk_is_not_recovered_from",
     ),
@@ -3658,5 +3658,33 @@ FOUND = (
         "late_holders(view, more) - view.named_lost",
         "late_holders(view, more)",
         "tests/sim/test_data_on_a_share.py::test_what_it_has_told_is_not_taken_back_by_an_empty_mount_point[order]",
+    ),
+    mutant(
+        "found: a report that an etcd was too slow for takes its generation back",
+        "eco/core/cautions.py",
+        " or r.holding is Holding.RUNNING",
+        "",
+        "tests/sim/test_sources_that_blink.py::test_a_report_that_an_etcd_was_too_slow_for_takes_no_generation_back",
+    ),
+    mutant(
+        "found: a peer's memory keeps a member from a quorum that serves",
+        "eco/core/outsiders.py",
+        "() if view.quorum_seen else ",
+        "",
+        "tests/sim/test_sources_that_blink.py::test_what_a_peer_remembers_keeps_nobody_from_a_quorum_that_serves",
+    ),
+    mutant(
+        "found: a stray log is awaited at a peer's word",
+        "eco/core/outsiders.py",
+        "in heard if not view.is_another(s.registry_id)",
+        "in heard",
+        "tests/sim/test_another_clusters_store.py::test_its_log_that_was_told_of_holds_up_no_recovery[unlisted]",
+    ),
+    mutant(
+        "found: a stray log is awaited on a volume that is not mounted",
+        "eco/core/outsiders.py",
+        "in held if not view.is_another(s.registry_id)",
+        "in held",
+        "tests/sim/test_another_clusters_store.py::test_its_log_that_was_told_of_holds_up_no_recovery[new disk]",
     ),
 )

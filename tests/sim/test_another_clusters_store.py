@@ -23,6 +23,8 @@ from tests.sim.stories import (
     founded,
     generations,
     holds,
+    leave_only,
+    mount_late,
     order,
     played,
     sign_of_life,
@@ -407,5 +409,35 @@ def test_its_name_of_the_newest_holds_up_no_recovery_once_that_snapshot_is_delet
         await stage.until(founded(2), WELL, "recovered")
 
         assert stage.judge.charters[2].source == ours
+
+    played(stage, story, loses=True)
+
+
+@pytest.mark.parametrize("fate", ["new disk", "unlisted"])
+def test_its_log_that_was_told_of_holds_up_no_recovery(fate: str) -> None:
+    """One of its machines was in production's group by mistake. Without the store nobody can tell whose data that is.
+    Where it falls silent, the survivor has only a peer's word for it."""
+    stage, own = two_clusters()
+
+    async def story() -> None:
+        stray, _ = await both_serve(stage, own)
+        off(stage, "st")
+        await leave_only(stage, "a", but="bst")
+        off(stage, "ab")
+        stage.machines["b"].volume.wipe()
+        stage.store.down, stray.store, stray.provider = "503", stage.store, stage.provider
+        on(stage, "abs" if fate == "new disk" else "bs")
+        await stage.for_seconds(60)
+
+        if fate == "new disk":
+            mount_late(stray)
+        else:
+            stray.lose_power()
+            stray.listed = False
+        await stage.for_seconds(20)
+        stage.store.recover()
+        on(stage, "a")
+
+        await stage.until(founded(2), LONG, "recovered")
 
     played(stage, story, loses=True)

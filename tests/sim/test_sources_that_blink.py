@@ -9,6 +9,7 @@ import pytest
 from eco.agent.cautions import NONE
 from eco.core.model import Order, Presence
 from eco.core.policy import Policy
+from eco.core.view import view_of
 from eco.errors import Refused
 from eco.orders.prospect import prospect
 from eco.sim.stage import Stage, healthy
@@ -36,8 +37,8 @@ from tests.sim.test_images_of_all_ages import forgotten_since
 from tests.sim.test_other_times import in_step, put_back
 from tests.sim.test_restored_stores import all_new_without_b, leaders, looked, recover, restore
 from tests.sim.test_reverts_and_more import off, on
-from tests.sim.test_set_back import OFTEN, power_cycled
-from tests.sim.test_who_had_come_how_far import serves
+from tests.sim.test_set_back import OFTEN, images, power_cycled
+from tests.sim.test_who_had_come_how_far import serve, serves
 
 if TYPE_CHECKING:
     from tests.sim.stories import Story
@@ -366,6 +367,73 @@ def test_so_do_images_that_have_only_a_peers_word_for_the_newer_generation(store
         await stage.until(healthy("abcde"), WELL, "well")
 
     told("abcde", story)
+
+
+async def heard_by_one_image(stage: Stage) -> None:
+    """e holds generation 2. The store and all others are as they were at the end of generation 1, and only a is on."""
+    await stage.until(in_step("abcde"), WELL, "in step", every=INSTANT)
+    off(stage)
+    before, copy = images(stage), dict(stage.store.objects)
+    for name in "abcd":
+        stage.machines[name].volume.wipe()
+    on(stage)
+    await stage.until(founded(2), WELL, "recovered")
+    await stage.until(healthy("abcde"), WELL, "well")
+    await stage.for_seconds(10)
+    off(stage, "abcd")
+    put_back(stage, before, "abcd")
+    restore(stage, copy)
+    on(stage, "a")
+    await stage.for_seconds(60)
+
+
+def test_a_report_that_an_etcd_was_too_slow_for_takes_no_generation_back() -> None:
+    """Beside members that are off its answer may come after the look: the report names no end of its log then."""
+
+    def heard_so(stage: Stage) -> bool:
+        agent = stage.machines["a"].agent
+        report = view_of(agent.seen).reports.get("e") if agent is not None and agent.seen is not None else None
+        return report is not None and not report.last_index
+
+    async def story(stage: Stage) -> None:
+        await heard_by_one_image(stage)
+        await stage.until(heard_so, LONG, "too slow", every=0.05)
+
+        isolate(stage, "e")
+        await stage.for_seconds(10)
+        on(stage, "bcd")
+        await stage.for_seconds(LONG)
+
+        assert not serves(stage)
+        stage.network.heal()
+        await stage.for_seconds(10)
+        await recover(stage, "e")
+        await stage.until(healthy("abcde"), WELL, "well")
+
+    told("abcde", story)
+
+
+def test_what_a_peer_remembers_keeps_nobody_from_a_quorum_that_serves() -> None:
+    """The others have gone on while it was off, and it reaches none of those that serve."""
+
+    async def story(stage: Stage) -> None:
+        await heard_by_one_image(stage)
+        stage.judge.obeying = stage.judge.unrelated = True
+        off(stage, "a")
+        destroy(stage, "e")
+        on(stage, "bcd")
+        stage.add("f").start_agent()
+        await stage.until(serve("bcdf"), WELL, "they go on")
+        off(stage, "d")
+        stage.network.cut |= {("a", name) for name in "bcf"}
+        on(stage, "a")
+        await stage.for_seconds(10)
+
+        on(stage, "d")
+
+        await stage.until(serve("bcdf"), 60, "d is back")
+
+    told("abcde", story, loses=True)
 
 
 def test_a_provider_that_fails_makes_no_plain_order_give_up_who_told_of_a_newer_generation() -> None:

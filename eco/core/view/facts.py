@@ -151,16 +151,17 @@ class Facts:
     def _ours(self, asides: tuple[DataSet, ...], holder: str) -> tuple[DataSet, ...]:
         """Under the name of who tells of them, and without what a disk has kept of another cluster: its generations and
         terms compare with none of ours."""
-        return tuple(replace(s, holder=holder) for s in asides if not self._is_another(s.registry_id))
+        return tuple(replace(s, holder=holder) for s in asides if not self.is_another(s.registry_id))
 
-    def _is_another(self, registry_id: str) -> bool:
+    def is_another(self, registry_id: str) -> bool:
+        """Whether that is the id of another registry than the one in the store."""
         ours = self.registry.registry_id if self.registry is not None else ""
         return "" != registry_id != ours != ""
 
     def is_alien(self, report: Report) -> bool:
         """Whether a peer's stamp is of another registry, and its data of no cluster that this one knows."""
         clusters = {charter.cluster_id for charter in self.registry.charters} - {""} if self.registry else set()
-        return self._is_another(report.registry_id) and report.cluster_id not in clusters
+        return self.is_another(report.registry_id) and report.cluster_id not in clusters
 
     @property
     def waiting(self) -> list[str]:

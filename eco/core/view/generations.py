@@ -148,7 +148,7 @@ class Generations(Serving):
     def holds_alien(self) -> bool:
         """As `is_alien`, of my own data. Unlike `abroad` it is never said of data that could only not be read."""
         stamp = self.disk.stamp if self.disk is not None and self.disk.data is not Data.ABSENT else None
-        return stamp is not None and self._is_another(stamp.registry_id) and self.my_charter is None
+        return stamp is not None and self.is_another(stamp.registry_id) and self.my_charter is None
 
     @property
     def unchartered(self) -> str:
