@@ -114,6 +114,8 @@ def test_a_full_database_gets_room_although_a_member_is_dead_row49(new_fleet: Ca
     assert all(member_size(node) < 22 << 20 for node in fleet.nodes.values() if node is not dead), "each has room again"
     dead.revive()
     fleet.healthy(within=WAITS)
+    eventually(lambda: member_size(dead) < 22 << 20, ROOM, "it has caught up, and made room too", explain=fleet.picture)
+    fleet.healthy(within=WAITS)
     fleet.ledger.flowing(within=ROOM)
     assert fleet.ids() == ids
     fleet.judge()
