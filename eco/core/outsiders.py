@@ -76,11 +76,12 @@ def told_of(view: View, remembered: Collection[DataSet] = ()) -> tuple[DataSet, 
 
 
 def late_holders(view: View, held: Collection[DataSet]) -> set[str]:
-    """The holders that tell of no data, and not of the volume on which this lay, and which may yet be mounted."""
+    """The holders that tell of no data, and not of the volume on which this lay, and which may yet be mounted
+    there: not one that has gone to another node."""
     told = {name: (r.holding, r.volume) for name, r in view.reports.items()}
     told[view.o.me] = view.holding, view.my_volume
     empty = {name: volume for name, (holding, volume) in told.items() if not holding.is_something}
-    ours = (s for s in held if not view.is_another(s.registry_id))
+    ours = (s for s in held if not view.is_another(s.registry_id) and not view.is_taken_up(s.incarnation, s.volume))
     off = (s for s in ours if s.holder in empty and s.volume not in ("", empty[s.holder]))
     return {s.holder for s in off if view.medium_of(s.holder) is not Medium.EPHEMERAL and not view.knows_no(s.volume)}
 

@@ -3639,6 +3639,13 @@ FOUND = (
         "tests/sim/test_sources_that_blink.py::test_young_images_that_have_only_a_peers_word_for_more_await_who_has_it[False]",
     ),
     mutant(
+        "found: a volume is awaited where it was for a while, although it is back in its place",
+        "eco/core/outsiders.py",
+        " and not view.is_taken_up(s.incarnation, s.volume)",
+        "",
+        "tests/sim/test_exchanged_disks.py::test_a_volume_that_is_back_in_its_place_is_not_awaited_where_it_was_meanwhile",
+    ),
+    mutant(
         "found: images start although a peer has heard of a newer generation",
         "eco/core/situation.py",
         "told_of(view, memory.cautions.offered)",

@@ -316,3 +316,32 @@ def test_a_learner_that_has_swapped_addresses_with_a_voter_gets_its_vote() -> No
         await stage.until(at_home, WELL, "all are at home")
 
     told("abc", story)
+
+
+def test_a_volume_that_is_back_in_its_place_is_not_awaited_where_it_was_meanwhile() -> None:
+    """A newcomer has heard the only survivor's log, which gives nothing in the end, on another newcomer's machine."""
+
+    async def story(stage: Stage) -> None:
+        await stage.for_seconds(30)
+        stage.store.down = "503"
+        destroy(stage, "ac")
+        survivor, other = stage.machines["b"], stage.add("o")
+        for machine in (stage.add("n"), other):
+            machine.start_agent()
+        survivor.exchange(other)
+        await stage.for_seconds(30)
+
+        survivor.exchange(other)
+        survivor.lose_power()
+        files = survivor.volume.files
+        assert files is not None
+        assert files.log is not None
+        files.unstartable = files.rotten = files.baseless = True
+        files.begins = files.log.index - 3
+        survivor.power_on()
+        await stage.for_seconds(30)
+        stage.store.recover()
+
+        await stage.until(healthy("bno"), WELL, "recovered")
+
+    told("abc", story, loses=True)

@@ -41,9 +41,9 @@ class Instances(Facts):
         which does not end with it, and which no other node has taken up."""
         name, whose = (held.name, held.member_id) if isinstance(held, Voter) else (held.holder, held.incarnation)
         ended = self.group is not None and not self.group.operated and name in self.group.gone
-        return ended and _is_a_share(held.volume) and not self._is_taken_up(whose, held.volume)
+        return ended and _is_a_share(held.volume) and not self.is_taken_up(whose, held.volume)
 
-    def _is_taken_up(self, whose: str, lay_on: str) -> bool:
+    def is_taken_up(self, whose: str, lay_on: str) -> bool:
         """Whether a node tells of the data of this member, or incarnation, in the very place where it lay: a copy may
         be older."""
         told = [((r.member_id, r.incarnation), r.volume) for r in self.reports.values() if r.holding.is_something]
