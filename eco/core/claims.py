@@ -374,8 +374,13 @@ def _fallen_silent(view: View, memory: Memory, policy: Policy) -> str:
     """Who is no voter, and has told of more than the best that is here, is awaited as a voter is."""
     if not _may_gain(view, memory, policy) or any(order.accept_data_loss for order in view.orders):
         return ""
-    source, told = best(view), told_of(view, memory.cautions.offered)
-    return awaited_for(view, [s for s in told if source is None or beyond(s, source)])
+    return awaited_for(view, told_of_more(view, memory))
+
+
+def told_of_more(view: View, memory: Memory) -> list[DataSet]:
+    """What nodes have told of in this outage that goes beyond the best that is here."""
+    source = best(view)
+    return [s for s in told_of(view, memory.cautions.offered) if source is None or beyond(s, source)]
 
 
 def _unread_asides(view: View, memory: Memory, policy: Policy) -> str:

@@ -35,9 +35,8 @@ def leavers(view: View) -> set[str]:
     """Who is being taken away, and is silent, or no voter and without data: its volume may be late. An order cannot
     name them: any gives them up."""
     leaving = {name for name, said in view.listing.items() if said is Presence.LEAVING and not view.orders}
-    held = {view.o.me: view.holding} | {name: report.holding for name, report in view.reports.items()}
     known = {s.holder for s in data_sets(view)} | {v.name for voters in view.voter_sets for v in voters}
-    return leaving - {name for name, holding in held.items() if holding.is_something or name in known}
+    return leaving - {name for name, holding in _holdings(view).items() if holding.is_something or name in known}
 
 
 def unmounted(view: View) -> set[str]:
@@ -89,8 +88,7 @@ def late_holders(view: View, held: Collection[DataSet]) -> set[str]:
 def telling(view: View, held: Collection[DataSet]) -> set[str]:
     """The nodes whose word takes the place of what they have told of before: not who is silent, or may lack its
     volume."""
-    holdings = {name: r.holding for name, r in view.reports.items()} | {view.o.me: view.holding}
-    return {name for name, holding in holdings.items() if holding is not Holding.LATE} - late_holders(view, held)
+    return {name for name, holding in _holdings(view).items() if holding is not Holding.LATE} - late_holders(view, held)
 
 
 def left_out(view: View, members: Collection[Voter]) -> set[str]:
@@ -117,10 +115,14 @@ def _has_moved(view: View, member: Voter) -> bool:
     return any(volume in member.attached for name in holders for volume in view.attached_to(name))
 
 
+def _holdings(view: View) -> dict[str, Holding]:
+    """What every node that is heard says that it holds, and I."""
+    return {name: r.holding for name, r in view.reports.items()} | {view.o.me: view.holding}
+
+
 def _dataless(view: View) -> set[str]:
     """The listed instances that tell of no data; not the voters on record, nor whom a person has given up."""
-    held = {name: r.holding for name, r in view.reports.items()} | {view.o.me: view.holding}
-    empty = {name for name, holding in held.items() if not holding.is_something}
+    empty = {name for name, holding in _holdings(view).items() if not holding.is_something}
     known = {v.name for voters in view.voter_sets for v in voters} | view.named_lost
     return {name for name in empty - known if view.presence(name) is Presence.PRESENT}
 

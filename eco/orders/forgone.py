@@ -36,9 +36,7 @@ def _awaited(view: View, memory: Memory) -> set[str]:
     learners = outsiders.last_learners(view, memory.cautions.last_learners)
     names = {*claims.removed_since(view, generation), *outsiders.left_out(view, learners)}
     if not any(order.accept_data_loss for order in view.orders):
-        told = outsiders.told_of(view, memory.cautions.offered)
-        more = (s for s in told if source is None or survivors.beyond(s, source))
-        names |= {s.holder for s in more if claims.awaited_for(view, [s])}
+        names |= {s.holder for s in claims.told_of_more(view, memory) if claims.awaited_for(view, [s])}
     return names | _leavers(view, learners)
 
 

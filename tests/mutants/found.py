@@ -3556,7 +3556,7 @@ FOUND = (
     mutant(
         "found: the stamp of a copy tells that it lies on the share",
         "eco/core/view/instances.py",
-        " and not is_a_copy",
+        " and not _is_a_copy(stamped, _place(self.disk.volume))",
         "",
         "tests/sim/test_data_on_a_share.py::test_nor_does_a_copy_whose_node_has_only_the_stamp_to_go_by[knows less]",
     ),

@@ -101,9 +101,8 @@ class Instances(Facts):
         but not where the data has come from a share, or onto one: a copy has that stamp, too."""
         if self.disk is None:
             return self.group.volume if self.group else ""
-        stamped, found = self.disk.stamp.volume, _place(self.disk.volume)
-        is_a_copy = (_is_a_share(stamped) or _is_a_share(found)) and not (found and _place(stamped).endswith(found))
-        if (self.group is None or self.group.partial) and stamped and not is_a_copy:
+        stamped = self.disk.stamp.volume
+        if (self.group is None or self.group.partial) and stamped and not _is_a_copy(stamped, _place(self.disk.volume)):
             return stamped
         told = self.group.volume if self.group else ""
         return ",".join(dict.fromkeys(filter(None, (told, self.disk.volume))))
@@ -127,6 +126,11 @@ class Instances(Facts):
             if any(url.split("://", 1)[-1] == authority(instance) for url in peer_urls):
                 return instance
         return None
+
+
+def _is_a_copy(stamped: str, found: str) -> bool:
+    """Whether data is found in another place than its stamp names, one of them on a share."""
+    return (_is_a_share(stamped) or _is_a_share(found)) and not (found and _place(stamped).endswith(found))
 
 
 def _is_a_share(volume: str) -> bool:
