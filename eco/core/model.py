@@ -1004,8 +1004,8 @@ class Report(Struct, frozen=True):
     """The highest raft index of the newest generation that it has heard called committed in this outage."""
     set_back: bool = False
     """Its disk was seen to be set back in this outage."""
-    unheard: tuple[DataSet, ...] = ()
-    """What peers that are silent, or off their volumes, have told it that they hold, in this outage."""
+    heard: tuple[DataSet, ...] = ()
+    """What its peers have told it that they hold, in this outage: others may not reach them."""
     last_learners: tuple[Voter, ...] = ()
     """Who was a learner when it last saw a quorum serve, and on which volume."""
     borrows: Loan | None = None

@@ -156,14 +156,9 @@ def _trouble(report: Report) -> str:
 
 
 def _remembered(view: View) -> Memory:
-    """Of somebody patient who has heard all that any agent has: silence takes nothing back (decision 49)."""
-    reports = _ours(view)
-    told = Cautions(
-        committed=(view.newest, max((r.ever_committed for r in reports if r.newest == view.newest), default=0)),
-        offered=tuple(each for r in reports for each in r.unheard),
-        last_learners=tuple(each for r in reports for each in r.last_learners),
-    )
-    return replace(PATIENT, cautions=told)
+    """Of somebody patient who has heard called committed all that any agent has, as if it held the newest data."""
+    committed = max((r.ever_committed for r in _ours(view) if r.newest == view.newest), default=0)
+    return replace(PATIENT, cautions=Cautions(committed=(view.newest, committed)))
 
 
 def forgotten(view: View) -> str:

@@ -33,7 +33,6 @@ from eco.core.model import (
     Verdict,
     Work,
 )
-from eco.core.outsiders import telling
 from eco.core.renewal import unfit
 from eco.core.sight import Known, Unknown
 from eco.core.speech import in_force, is_clear, is_equipped
@@ -256,7 +255,6 @@ def _report(o: Observation, d: Decision, holding: Holding, *, volume: str, waiti
     work = o.work if o.work.number == (side.number if side else view.next_number) else Work()
     offer = offered(disk, o.work, side.number) if disk and side else disk
     shortened = offer is not None and disk is not None and offer.last_index < disk.last_index
-    heard = telling(view, told.offered)
     return Report(
         name=o.me,
         incarnation=stamp.incarnation if stamp else "",
@@ -315,7 +313,7 @@ def _report(o: Observation, d: Decision, holding: Holding, *, volume: str, waiti
         misplaced=disk.misplaced if disk else "",
         ever_committed=told.committed[1] if told.committed[0] == view.newest else 0,
         set_back=told.set_back,
-        unheard=tuple(each for each in told.offered if each.holder not in heard),
+        heard=told.offered,
         last_learners=told.last_learners,
         suspects=o.upkeep.suspects,
         judges=o.upkeep.judges,

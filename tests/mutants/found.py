@@ -3514,7 +3514,7 @@ FOUND = (
     mutant(
         "found: a copy passes for the data on a share",
         "eco/core/view/instances.py",
-        " and _place(volume) == _place(lay_on)",
+        " and _is_the_place(lay_on, volume)",
         "",
         "tests/sim/test_data_on_a_share.py::test_a_copy_of_it_does_not_end_the_wait",
     ),
@@ -3603,10 +3603,24 @@ FOUND = (
         "tests/sim/test_data_on_a_share.py::test_data_that_was_moved_to_a_share_is_awaited_where_the_provider_knows_less_than_it_could",
     ),
     mutant(
+        "found: a copy on a machine of the same image passes for a local disk",
+        "eco/core/view/instances.py",
+        " if _is_a_share(lay_on) else volume == lay_on",
+        "",
+        "tests/sim/test_data_on_a_share.py::test_nor_by_an_older_copy_of_a_local_disk_on_a_machine_of_the_same_image",
+    ),
+    mutant(
+        "found: a peer tells only of holders that it has missed",
+        "eco/status/page.py",
+        "heard=told.offered,",
+        "heard=tuple(each for each in told.offered if each.holder not in view.reports),",
+        "tests/sim/test_sources_that_blink.py::test_a_peer_tells_of_a_newer_generation_whose_holder_it_alone_reaches",
+    ),
+    mutant(
         "found: a newcomer does not hear from peers who has told of more",
         "eco/core/outsiders.py",
-        "if not view.is_alien(r) for s in r.unheard",
-        "if False for s in r.unheard",
+        "if not view.is_alien(r) for s in r.heard",
+        "if False for s in r.heard",
         "tests/sim/test_data_on_a_share.py::test_a_newcomer_that_has_never_heard_it_awaits_it_too",
     ),
     mutant(

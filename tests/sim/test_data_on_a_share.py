@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING
 
 import pytest
 
+from eco.agent.cautions import NONE
 from eco.core.model import Group, Medium
 from eco.sim.disk import Volume
 from eco.sim.stage import Provider, Stage, healthy
@@ -219,6 +220,25 @@ def test_what_it_has_told_is_not_taken_back_by_an_empty_mount_point(*, returns: 
         await awaited_while_its_volume_is_late(stage, stage.machines["d"], returns=returns)
 
     told("abc", story, loses=not returns)
+
+
+def test_nor_by_an_older_copy_of_a_local_disk_on_a_machine_of_the_same_image() -> None:
+    """Their file systems have one UUID, on the same device."""
+
+    async def story(stage: Stage) -> None:
+        disk = Volume("uuid=1,device=sdb,path=/,machine=d")
+        older = (await known_by_its_word(stage, disk)).volume.files
+        disk.paused, copy = False, replace(images(stage)["d"], id="uuid=1,device=sdb,path=/,machine=o")
+        assert copy.files is not None
+        assert older is not None
+        copy.files.log = copy.files.applied = older.log
+        copy.cautions = None, NONE
+        stage.store.readers.clear()
+        stage.add("o", copy).start_agent()
+
+        await awaited_while_its_volume_is_late(stage, stage.machines["d"], returns=True)
+
+    told("abc", story)
 
 
 @pytest.mark.parametrize("fate", ["wiped", "deleted", "ephemeral"])

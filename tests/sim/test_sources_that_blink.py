@@ -413,6 +413,23 @@ def test_a_report_that_an_etcd_was_too_slow_for_takes_no_generation_back() -> No
     told("abcde", story)
 
 
+def test_a_peer_tells_of_a_newer_generation_whose_holder_it_alone_reaches() -> None:
+    async def story(stage: Stage) -> None:
+        await heard_by_one_image(stage)
+
+        stage.network.cut |= {(name, "e") for name in "bcd"}
+        on(stage, "bcd")
+        await stage.for_seconds(LONG)
+
+        assert not serves(stage)
+        stage.network.heal()
+        await stage.for_seconds(10)
+        await recover(stage, "e")
+        await stage.until(healthy("abcde"), WELL, "well")
+
+    told("abcde", story)
+
+
 def test_what_a_peer_remembers_keeps_nobody_from_a_quorum_that_serves() -> None:
     """The others have gone on while it was off, and it reaches none of those that serve."""
 

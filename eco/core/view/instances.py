@@ -49,7 +49,7 @@ class Instances(Facts):
         told = [((r.member_id, r.incarnation), r.volume) for r in self.reports.values() if r.holding.is_something]
         if self.disk is not None and self.disk.data is not Data.ABSENT:
             told.append(((self.disk.member_id, self.disk.stamp.incarnation), self.my_volume))
-        return whose != "" and any(whose in ids and _place(volume) == _place(lay_on) for ids, volume in told)
+        return whose != "" and any(whose in ids and _is_the_place(lay_on, volume) for ids, volume in told)
 
     def written_off(self, name: str, *, vouched: bool = True) -> bool:
         """Whether it states that of the instance of this name."""
@@ -126,6 +126,11 @@ class Instances(Facts):
             if any(url.split("://", 1)[-1] == authority(instance) for url in peer_urls):
                 return instance
         return None
+
+
+def _is_the_place(lay_on: str, volume: str) -> bool:
+    """A share is the same from every machine. Local disks of one image differ in nothing but their machines."""
+    return _place(volume) == _place(lay_on) if _is_a_share(lay_on) else volume == lay_on
 
 
 def _is_a_copy(stamped: str, found: str) -> bool:
