@@ -18,6 +18,8 @@ from eco.core.outsiders import telling
 from eco.core.situation import disowned
 
 if TYPE_CHECKING:
+    from collections.abc import Iterator
+
     from eco.core.decision import Memory
     from eco.core.model import Voter
     from eco.core.policy import Policy
@@ -73,14 +75,24 @@ def _offered(view: View, told: Cautions) -> tuple[DataSet, ...]:
     if view.quorum_seen:
         return ()
     heard = telling(view, told.offered)
-    sets = [s for s in told.offered if s.holder not in heard]
-    for name in sorted(heard & view.reports.keys()):
+    return (*(s for s in told.offered if s.holder not in heard), *_held_by(view, heard))
+
+
+def _held_by(view: View, names: set[str]) -> Iterator[DataSet]:
+    """What these peers say that they hold."""
+    for name in sorted(names & view.reports.keys()):
         r = view.reports[name]
         log = DataSet(name, MEMBER, r.generation, r.incarnation, r.last_term, r.last_index, "", r.registry_id)
         has_log = r.last_index or r.holding is Holding.RUNNING  # an etcd without a quorum may be slow to say how long
         held = (log, *r.aside) if r.generation and has_log and not view.is_alien(r) else r.aside
-        sets += (replace(s, volume=r.volume) for s in held)
-    return tuple(sets)
+        yield from (replace(s, volume=r.volume) for s in held)
+
+
+def passed_on(view: View, told: Cautions) -> tuple[DataSet, ...]:
+    """What I tell my peers of the data of others. Beside a quorum nothing is remembered; but who is not of its
+    generation tells who serves, as its own report does not say so."""
+    newer = {name for name, r in view.reports.items() if r.serving and r.generation > view.generation}
+    return tuple(_held_by(view, newer)) if view.quorum_seen else told.offered
 
 
 def _orders(view: View, told: Cautions) -> dict[str, bool]:

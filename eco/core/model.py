@@ -1005,7 +1005,7 @@ class Report(Struct, frozen=True):
     set_back: bool = False
     """Its disk was seen to be set back in this outage."""
     heard: tuple[DataSet, ...] = ()
-    """What its peers have told it that they hold, in this outage: others may not reach them."""
+    """What its peers have told it that they hold (`cautions.passed_on`): others may not reach them."""
     last_learners: tuple[Voter, ...] = ()
     """Who was a learner when it last saw a quorum serve, and on which volume."""
     borrows: Loan | None = None

@@ -17,6 +17,7 @@ from msgspec.structs import replace
 from eco.core.adrift import stranded
 from eco.core.agreement import disputed
 from eco.core.apart import count
+from eco.core.cautions import passed_on
 from eco.core.decision import Situation
 from eco.core.instants import instant
 from eco.core.loans import CONDEMNED
@@ -313,7 +314,7 @@ def _report(o: Observation, d: Decision, holding: Holding, *, volume: str, waiti
         misplaced=disk.misplaced if disk else "",
         ever_committed=told.committed[1] if told.committed[0] == view.newest else 0,
         set_back=told.set_back,
-        heard=told.offered,
+        heard=passed_on(view, told),
         last_learners=told.last_learners,
         suspects=o.upkeep.suspects,
         judges=o.upkeep.judges,

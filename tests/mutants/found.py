@@ -3611,10 +3611,17 @@ FOUND = (
     ),
     mutant(
         "found: a peer tells only of holders that it has missed",
-        "eco/status/page.py",
-        "heard=told.offered,",
-        "heard=tuple(each for each in told.offered if each.holder not in view.reports),",
+        "eco/core/cautions.py",
+        "else told.offered",
+        "else tuple(s for s in told.offered if s.holder not in view.reports)",
         "tests/sim/test_sources_that_blink.py::test_a_peer_tells_of_a_newer_generation_whose_holder_it_alone_reaches",
+    ),
+    mutant(
+        "found: a newcomer keeps to itself that it sees a newer generation serve",
+        "eco/core/cautions.py",
+        "tuple(_held_by(view, newer))",
+        "()",
+        "tests/sim/test_sources_that_blink.py::test_so_does_a_newcomer_that_sees_that_generation_serve",
     ),
     mutant(
         "found: a newcomer does not hear from peers who has told of more",

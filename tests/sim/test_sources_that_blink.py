@@ -430,6 +430,36 @@ def test_a_peer_tells_of_a_newer_generation_whose_holder_it_alone_reaches() -> N
     told("abcde", story)
 
 
+def test_so_does_a_newcomer_that_sees_that_generation_serve() -> None:
+    """It cannot join, as the store fails. The images are a majority of generation 1."""
+
+    async def story(stage: Stage) -> None:
+        before = await power_cycled(stage)
+        for name in "ab":
+            wipe(stage.machines[name])
+        await stage.until(founded(2), WELL, "recovered")
+        stage.provider.desired = 5
+        for name in "de":
+            stage.add(name).start_agent()
+        await stage.until(healthy("abcde"), WELL, "grown")
+        off(stage, "ab")
+        put_back(stage, before, "ab")
+        stage.store.down = "503"
+        stage.add("n").start_agent()
+
+        stage.network.cut |= {(image, member) for image in "ab" for member in "cde"}
+        on(stage, "ab")
+        await stage.for_seconds(LONG)
+
+        assert "a: DORMANT: awaiting c, which has told of generation 2" in stage.scene()
+        stage.network.heal()
+        stage.store.recover()
+        destroy(stage, "n")
+        await stage.until(healthy("abcde"), WELL, "well")
+
+    told("abc", story)
+
+
 def test_what_a_peer_remembers_keeps_nobody_from_a_quorum_that_serves() -> None:
     """The others have gone on while it was off, and it reaches none of those that serve."""
 
