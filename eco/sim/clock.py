@@ -107,7 +107,7 @@ class Call(asyncio.TimerHandle):
     ) -> None:
         self._when, self._callback, self._args, self._loop = when, callback, args, loop
         self._context = context if context is not None else copy_context()
-        self._cancelled, self._source_traceback = False, None
+        self._cancelled, self._source_traceback, self._repr = False, None, None
 
     def cancel(self) -> None:
         """It is passed over when its time comes."""

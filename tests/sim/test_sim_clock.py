@@ -197,3 +197,7 @@ def test_one_that_was_killed_does_not_even_clean_up(loop: StageLoop) -> None:
 
     life.release(loop)
     loop.run_until_complete(asyncio.wait([task]))
+
+
+def test_a_call_that_fails_can_be_named_in_the_message(loop: StageLoop) -> None:
+    assert "print" in repr(loop.call_later(1, print))
