@@ -60,7 +60,10 @@ def newest(view: ArchiveView) -> Snapshot:
 
 
 def named(view: ArchiveView, name: str) -> Snapshot:
-    """The one whose name or key this is, or the only one whose name has it as a part. Raises `Refused`."""
+    """The one whose name or key this is, or the only one, sound or corrupt, whose name has it as a part.
+
+    Raises `Refused`.
+    """
     if not name:
         raise Refused(f"an empty name is no snapshot's; {SEE}")
     for key, because in view.condemned.items():
@@ -68,10 +71,14 @@ def named(view: ArchiveView, name: str) -> Snapshot:
             raise Refused(f"{name} is corrupt: {because}")
     exact = [each for each in view.snapshots if name in (each.key, each.key.rpartition("/")[2], name_of(each))]
     found = exact or [each for each in view.snapshots if name in name_of(each)]
-    if not found:
+    corrupt = {} if exact else {_short(key): why for key, why in view.condemned.items() if name in _short(key)}
+    meant = [*corrupt, *map(name_of, found)]
+    if not meant:
         raise Refused(f"no snapshot is called {name}; {SEE}")
-    if len(found) > 1:
-        raise Refused(f"{name} may be {len(found)} snapshots, {name_of(found[-1])} among them; {SEE}")
+    if len(meant) > 1:
+        raise Refused(f"{name} may be {len(meant)} snapshots, {meant[-1]} among them; {SEE}")
+    if corrupt:
+        raise Refused(f"{meant[0]} is corrupt: {corrupt[meant[0]]}")
     return found[0]
 
 

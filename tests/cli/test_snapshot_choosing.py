@@ -59,11 +59,19 @@ def test_a_snapshot_is_named_by_its_key_its_name_or_a_part_of_it(name: str) -> N
         ("20260301", "may be 3 snapshots"),
         ("0-x-n2.db.zst", "is corrupt: its sum is wrong"),
         ("0-x-n2", "is corrupt: its sum is wrong"),
+        ("x-n2", "0-x-n2 is corrupt: its sum is wrong"),
     ],
 )
 def test_a_name_of_none_of_several_or_of_a_corrupt_one_is_refused(name: str, because: str) -> None:
     with pytest.raises(Refused, match=because):
         choosing.named(VIEW, name)
+
+
+def test_a_part_that_a_corrupt_one_has_too_does_not_choose_the_sound_one() -> None:
+    view = ArchiveView((EARLY,), {LATE.key: "its sum is wrong"})
+
+    with pytest.raises(Refused, match="n1 may be 2 snapshots"):
+        choosing.named(view, "n1")
 
 
 @pytest.mark.parametrize(("revision", "expected"), [(100, EARLY), (199, EARLY), (250, REBORN), (10**9, REBORN)])
