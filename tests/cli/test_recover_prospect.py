@@ -501,6 +501,13 @@ def test_the_word_of_fewer_than_a_majority_that_they_serve_may_be_seconds_old(na
     assert ("or did some seconds ago" in headline(considered(o)[0])) is doubted
 
 
+def test_a_store_that_is_not_known_is_not_said_to_hold_no_generation() -> None:
+    away, empty = (replace(look(), registry=sight) for sight in (Unknown("not mounted"), Known(RegistryView())))
+
+    assert headline(considered(away)[0]).endswith("the store is not known")
+    assert headline(considered(empty)[0]).endswith("the store tells of no generation")
+
+
 def test_whose_last_read_was_just_before_it_lost_its_quorum_does_not_serve() -> None:
     o = look(a=report("a", serving=True, holding=Holding.RUNNING, member_id="1"))
 

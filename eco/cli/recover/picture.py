@@ -46,6 +46,8 @@ def headline(seen: Prospect) -> str:
         how = f"it serves, through {', '.join(seen.serving)}"
         if any(len(seen.serving) < majority(len(voters)) for voters in seen.voter_sets):
             how += ", or did some seconds ago: most agents do not say so"
+    elif not seen.number:
+        how = "the store is not known"
     else:
         how = "no quorum is seen to serve" if seen.generation else "the store tells of no generation"
     return f"cluster {seen.cluster} · generation {seen.generation or '?'} · {how}"
