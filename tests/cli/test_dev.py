@@ -320,6 +320,22 @@ def test_all_wiped_come_back_from_a_snapshot(dev: DevCluster) -> None:
     assert any(each["generation"] == generation for each in told["snapshots"])
 
 
+def test_a_wiped_node_that_has_no_certificate_to_answer_with_is_told_of_by_its_log(dev: DevCluster) -> None:
+    store, away = dev.root / "store", dev.root / "store.away"
+    waits = "its log says: This node has no certificate yet: the directory"
+
+    store.rename(away)
+    try:
+        dev.do("wipe", "n2")
+        wait_until_sync(lambda: f"n2: no answer; {waits}" in dev.said(), 30, "the supervisor says why")
+        said = " ".join(dev.eco("status").stdout.split())
+    finally:
+        away.rename(store)
+
+    assert waits in said
+    dev.healthy()
+
+
 def _generation(dev: DevCluster) -> int:
     """The one that all nodes serve; 0 while they do not."""
     seen = dev.look()

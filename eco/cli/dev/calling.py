@@ -6,6 +6,7 @@ from contextlib import suppress
 from typing import TYPE_CHECKING
 
 from eco.cli.calling import with_certificate
+from eco.cli.dev.home import last_line
 from eco.cli.survey import of
 from eco.config import load
 from eco.core.sight import Known
@@ -38,6 +39,16 @@ def uncertified(home: Home) -> str:
                     return f"{node.name} has another authority than the certificate of eco dev is of: {issue}"
             elif load(node.config, runs=False).etcd.own_tls:
                 return f"{node.name} has auto-tls, and eco dev calls in clear text until it has a certificate: {issue}"
+    return ""
+
+
+def unspoken(home: Home, name: str) -> str:
+    """What an agent waits for that has no certificate, and so no port to say it on; "" of any other."""
+    node = home.node(name)
+    with suppress(OSError):
+        if home.papers.is_dir() and not (node.data / "eco" / "tls" / "node.pem").exists():
+            warning = last_line(node.log).partition(" WARNING ")[2]
+            return warning and f"its log says: {warning}"
     return ""
 
 

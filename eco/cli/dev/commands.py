@@ -12,7 +12,7 @@ import typer
 from eco.cli.argv import CONFIG_VARIABLE
 from eco.cli.console import Output, console, fail, say, say_json, warn
 from eco.cli.dev import processes, starting
-from eco.cli.dev.calling import agents, etcdctl_options, page, uncertified
+from eco.cli.dev.calling import agents, etcdctl_options, page, uncertified, unspoken
 from eco.cli.dev.control import Order, Verb, ask
 from eco.cli.dev.home import MOST_NODES, Home
 from eco.cli.dev.places import DEFAULT_BASE, can_bind
@@ -118,7 +118,8 @@ def status(context: typer.Context, directory: DirOption = None, output: OutputOp
     else:
         console().print(picture(survey))
         for node in nodes:
-            say(f"{node['name']}: {_process(node)}")
+            waits = unspoken(home, node["name"]) if node["agent_pid"] else ""
+            say(f"{node['name']}: {_process(node)}{waits and f'; {waits}'}")
         if link := page(home, survey):
             say(f"page for a browser: {link}")
     raise typer.Exit(exit_code(survey))

@@ -13,7 +13,7 @@ from rich.text import Text
 
 from eco.agent.journal import gist
 from eco.cli.console import console, say
-from eco.cli.dev.calling import agents, page
+from eco.cli.dev.calling import agents, page, unspoken
 from eco.cli.survey import ask_all, verdict
 from eco.cli.table import SILENT, picture
 from eco.cli.text import printable
@@ -57,8 +57,9 @@ class Screen:
         with Live(console=out, auto_refresh=False) as self._live:
             while True:
                 survey = await self._look()
+                waiting = (Text(f"{seen.name}: {why}") for seen in survey if (why := unspoken(self._home, seen.name)))
                 events = (Text(line, style="dim") for line in self._events)
-                self._live.update(Group(Text(), picture(survey), self._page(survey), *events), refresh=True)
+                self._live.update(Group(Text(), picture(survey), *waiting, self._page(survey), *events), refresh=True)
                 await asyncio.sleep(PACE)
 
     def _page(self, survey: Survey) -> Text:
@@ -75,7 +76,7 @@ class Screen:
 
     def _report(self, survey: Survey) -> None:
         for seen in survey:
-            line = _line(seen)
+            line = self._line(seen)
             self._change(seen.name, line, gist(line))
         self._change("cluster", verdict(survey)[1])
 
@@ -84,8 +85,7 @@ class Screen:
             self._shown[name] = gist_of_it or line
             self.tell(f"{name}: {line}")
 
-
-def _line(seen: Seen) -> str:
-    if isinstance(seen.answer, Known):
-        return f"{seen.answer.value.situation}: {seen.answer.value.because}"
-    return SILENT
+    def _line(self, seen: Seen) -> str:
+        if isinstance(seen.answer, Known):
+            return f"{seen.answer.value.situation}: {seen.answer.value.because}"
+        return "; ".join(filter(None, (SILENT, unspoken(self._home, seen.name))))
