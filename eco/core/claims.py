@@ -202,11 +202,11 @@ def _silence(view: View, voter: Voter) -> str:
 
 def other_data(view: View, voter: Voter) -> str:
     """The clause that says that its disk holds data, and not this voter's, or not for certain: two were exchanged, or
-    it is from before this one joined; else ""."""
+    it is from before this one joined; else "". Of a generation whose charter is lost the records know no voter."""
     report, disk = view.reports.get(voter.name), view.disk
     if voter.name == view.o.me and disk is not None:
         holding, incarnation, nameless = view.holding, disk.stamp.incarnation, view.generation and not view.my_id
-    elif report is not None:
+    elif report is not None and (view.charter is None or report.generation <= view.charter.number):
         holding, incarnation, nameless = report.holding, report.incarnation, report.generation and not report.member_id
     else:
         return ""

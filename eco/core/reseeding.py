@@ -355,7 +355,7 @@ def _founding(view: View, side: Side, restored: Restored, source: DataSet | Snap
         account=view.group.identity if view.group else "",
         attached=view.attached_to(view.o.me),
     )
-    because = f"{why}; founded from {described(source)}"
+    because = f"{why}; to be founded from {described(source)}"
     knew = view.knowledge((source.generation, restored.index))
     return Found(side.number, (me,), because, restored=True, loss=loss(view, side, restored, source), knew=knew)
 

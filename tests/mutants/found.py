@@ -3624,6 +3624,13 @@ FOUND = (
         "tests/sim/test_sources_that_blink.py::test_so_does_a_newcomer_that_sees_that_generation_serve",
     ),
     mutant(
+        "found: the only disk of a forgotten generation is called another's",
+        "eco/core/claims.py",
+        " and (view.charter is None or report.generation <= view.charter.number)",
+        "",
+        "tests/sim/test_sources_that_blink.py::test_nobody_is_told_to_give_up_the_only_disk_of_a_generation_that_the_store_has_lost",
+    ),
+    mutant(
         "found: a newcomer does not hear from peers who has told of more",
         "eco/core/outsiders.py",
         "if not view.is_alien(r) for s in r.heard",

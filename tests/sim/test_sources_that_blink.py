@@ -460,6 +460,30 @@ def test_so_does_a_newcomer_that_sees_that_generation_serve() -> None:
     told("abc", story)
 
 
+def test_nobody_is_told_to_give_up_the_only_disk_of_a_generation_that_the_store_has_lost() -> None:
+    async def story(stage: Stage) -> None:
+        await stage.for_seconds(30)
+        copy = dict(stage.store.objects)
+        for name in "bc":
+            wipe(stage.machines[name])
+        await stage.until(founded(2), WELL, "recovered")
+        await stage.until(healthy("abc"), WELL, "well")
+        await stage.until(in_step("c"), WELL, "in step", every=INSTANT)
+
+        off(stage)
+        restore(stage, copy)
+        for name in "ab":
+            stage.machines[name].volume.wipe()
+        on(stage)
+        await stage.for_seconds(60)
+
+        assert "--lost c" not in stage.scene()
+        await recover(stage, "a")
+        await stage.until(healthy("abc"), WELL, "well")
+
+    told("abc", story)
+
+
 def test_what_a_peer_remembers_keeps_nobody_from_a_quorum_that_serves() -> None:
     """The others have gone on while it was off, and it reaches none of those that serve."""
 
