@@ -55,7 +55,7 @@ if TYPE_CHECKING:
     from collections.abc import Collection, Iterable
 
     from eco.core.decision import Memory
-    from eco.core.model import Voter
+    from eco.core.model import Report, Voter
     from eco.core.policy import Policy
 
 UNLISTED = "it answers, and the provider does not list it: bring it back into the group"
@@ -206,7 +206,7 @@ def other_data(view: View, voter: Voter) -> str:
     report, disk = view.reports.get(voter.name), view.disk
     if voter.name == view.o.me and disk is not None:
         holding, incarnation, nameless = view.holding, disk.stamp.incarnation, view.generation and not view.my_id
-    elif report is not None and (view.charter is None or report.generation <= view.charter.number):
+    elif report is not None and not _is_uncharted(view, report):
         holding, incarnation, nameless = report.holding, report.incarnation, report.generation and not report.member_id
     else:
         return ""
@@ -215,6 +215,11 @@ def other_data(view: View, voter: Voter) -> str:
     if not (strange and holding.is_something):
         return ""
     return NAMELESS if nameless and holding is Holding.DAMAGED else OTHER_DATA
+
+
+def _is_uncharted(view: View, report: Report) -> bool:
+    """Whether its data is of a generation of ours whose charter is lost. Another cluster has numbers of its own."""
+    return view.charter is not None and report.generation > view.charter.number and not view.is_alien(report)
 
 
 def _unfrozen(view: View) -> str:

@@ -3626,7 +3626,7 @@ FOUND = (
     mutant(
         "found: the only disk of a forgotten generation is called another's",
         "eco/core/claims.py",
-        " and (view.charter is None or report.generation <= view.charter.number)",
+        " and not _is_uncharted(view, report)",
         "",
         "tests/sim/test_sources_that_blink.py::test_nobody_is_told_to_give_up_the_only_disk_of_a_generation_that_the_store_has_lost",
     ),

@@ -6,6 +6,7 @@ import json
 from typing import TYPE_CHECKING
 
 import pytest
+from msgspec.structs import replace
 
 from eco.core.decision import Situation
 from eco.core.model import MEMBER, DataSet, Loss, Stamp
@@ -301,6 +302,23 @@ def test_a_recovery_that_waits_for_its_data_names_the_way_out() -> None:
         await stage.for_seconds(LONG)
 
         assert "a: FROZEN: awaiting d, which holds the data of another cluster" in stage.scene()
+
+    played(stage, story, loses=True)
+
+
+def test_its_disk_in_the_place_of_a_voters_is_called_anothers_whatever_its_generation() -> None:
+    stage, own = two_clusters()
+
+    async def story() -> None:
+        volume = await left_by_staging(stage, own, "data")
+        assert volume.stamp is not None
+        volume.stamp = replace(volume.stamp, generation=2)
+
+        off(stage, "b")
+        stage.machines["c"].mount(volume)
+        await stage.for_seconds(60)
+
+        assert "c, whose disk holds the data of another: put the right one back" in stage.scene()
 
     played(stage, story, loses=True)
 
