@@ -40,7 +40,11 @@ def conclude(fleet: Fleet, *, failed: bool) -> None:
     finally:
         fleet.close()
     if not failed:
-        fleet.check_logs()
+        try:
+            fleet.check_logs()
+        except VerdictError:  # pytest takes the test for passed, and deletes its logs
+            print(fleet.story())  # noqa: T201 - as above
+            raise
         fleet.forget()
 
 

@@ -12,6 +12,7 @@ import pytest
 from eco.core.model import DATABASE
 from eco.etcd import bolt
 from tests.e2e.gateway import NoAnswerError
+from tests.e2e.harness import CROSSED
 from tests.e2e.patience import CROWDED, eventually
 from tests.e2e.recovery import QUICK, arm, damage, destroy, lead, make_fragile, met, power_off, revive, snapshots
 from tests.etcd.stored import rot
@@ -176,6 +177,7 @@ def test_a_database_that_lags_behind_a_growth_is_not_taken_for_forced(new_fleet:
     fleet.group.publish()
     fleet.healthy(60, "a")
     destroy(rest)
+    fleet.expect_panics(CROSSED)  # by the leader's list, which may be a look behind, the newcomers still leave
     fleet.group.desired = 3
     fleet.group.publish()
     revive(rest)
