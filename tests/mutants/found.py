@@ -3718,8 +3718,8 @@ FOUND = (
     mutant(
         "found: a stray log is awaited on a volume that is not mounted",
         "eco/core/outsiders.py",
-        "in held if not view.is_another(s.registry_id)",
-        "in held",
+        "in held if not view.is_another(s.registry_id) and",
+        "in held if",
         "tests/sim/test_another_clusters_store.py::test_its_log_that_was_told_of_holds_up_no_recovery[new disk]",
     ),
 )
