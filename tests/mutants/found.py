@@ -2739,12 +2739,17 @@ FOUND = (
         "",
         "tests/sim/test_nodes_without_the_store.py::test_a_new_machine_without_the_store_holds_no_recovery_up",
     ),
-    mutant(
+    Mutant(
         "found: blank: a volume that goes under a running agent is not missed",
-        "eco/core/cautions.py",
-        "view.holding is not Holding.EMPTY if view.registry is not None else not view.blank",
-        "view.holding is Holding.LATE and view.registry is not None",
-        "tests/sim/test_nodes_without_the_store.py::test_so_does_one_whose_volume_goes_under_its_running_agent",
+        (
+            Edit(
+                "eco/core/cautions.py",
+                "view.holding is not Holding.EMPTY if view.registry is not None else not view.blank",
+                "view.holding is Holding.LATE and view.registry is not None",
+            ),
+            Edit("eco/core/claims.py", "late = late_holders(view, more) - view.named_lost", "late = set()"),
+        ),
+        ("tests/sim/test_nodes_without_the_store.py::test_so_does_one_whose_volume_goes_under_its_running_agent",),
     ),
     mutant(
         "found: uncounted: what a leader has sent is no change",
