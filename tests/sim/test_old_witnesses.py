@@ -5,12 +5,13 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from eco.sim.stage import healthy
-from tests.sim.stories import INSTANT, LONG, WELL, destroy, founded, told
+from tests.sim.stories import INSTANT, LONG, WELL, destroy, told
 from tests.sim.test_copied_disks import cloned
 from tests.sim.test_other_times import in_step, put_back
 from tests.sim.test_restored_stores import recover, restore
 from tests.sim.test_reverts_and_more import off, on
 from tests.sim.test_set_back import OFTEN, images, power_cycled
+from tests.sim.test_sources_that_blink import heard_by_one_image
 from tests.sim.test_who_had_come_how_far import serves
 
 if TYPE_CHECKING:
@@ -26,20 +27,7 @@ def test_a_newer_copy_of_the_store_is_no_sign_that_the_cluster_has_gone_on() -> 
         older = dict(stage.store.objects)
         off(stage, "a")
         await stage.for_seconds(60)
-        await stage.until(in_step("bcde"), WELL, "in step", every=INSTANT)
-        off(stage)
-        before, newer = images(stage), dict(stage.store.objects)
-        for name in "abcd":
-            stage.machines[name].volume.wipe()
-        on(stage)
-        await stage.until(founded(2), WELL, "recovered")
-        await stage.until(healthy("abcde"), WELL, "well")
-        await stage.for_seconds(10)
-        off(stage, "abcd")
-        put_back(stage, before, "abcd")
-        restore(stage, older)
-        on(stage, "a")
-        await stage.for_seconds(60)
+        newer = await heard_by_one_image(stage, "bcde", older)
 
         off(stage, "ae")
         restore(stage, newer)

@@ -369,9 +369,12 @@ def test_so_do_images_that_have_only_a_peers_word_for_the_newer_generation(store
     told("abcde", story)
 
 
-async def heard_by_one_image(stage: Stage) -> None:
-    """e holds generation 2. The store and all others are as they were at the end of generation 1, and only a is on."""
-    await stage.until(in_step("abcde"), WELL, "in step", every=INSTANT)
+async def heard_by_one_image(
+    stage: Stage, running: str = "abcde", older: dict[str, bytes] | None = None
+) -> dict[str, bytes]:
+    """e holds generation 2. All others are as they were at the end of generation 1, and only a is on. So is the store,
+    unless it is `older`; that of the end is returned."""
+    await stage.until(in_step(running), WELL, "in step", every=INSTANT)
     off(stage)
     before, copy = images(stage), dict(stage.store.objects)
     for name in "abcd":
@@ -382,9 +385,22 @@ async def heard_by_one_image(stage: Stage) -> None:
     await stage.for_seconds(10)
     off(stage, "abcd")
     put_back(stage, before, "abcd")
-    restore(stage, copy)
+    restore(stage, older or copy)
     on(stage, "a")
     await stage.for_seconds(60)
+    return copy
+
+
+async def other_images_await_the_holder(stage: Stage) -> None:
+    """They boot, and nothing serves until e is reached and a recovery is ordered."""
+    on(stage, "bcd")
+    await stage.for_seconds(LONG)
+
+    assert not serves(stage)
+    stage.network.heal()
+    await stage.for_seconds(10)
+    await recover(stage, "e")
+    await stage.until(healthy("abcde"), WELL, "well")
 
 
 def test_a_report_that_an_etcd_was_too_slow_for_takes_no_generation_back() -> None:
@@ -401,14 +417,8 @@ def test_a_report_that_an_etcd_was_too_slow_for_takes_no_generation_back() -> No
 
         isolate(stage, "e")
         await stage.for_seconds(10)
-        on(stage, "bcd")
-        await stage.for_seconds(LONG)
 
-        assert not serves(stage)
-        stage.network.heal()
-        await stage.for_seconds(10)
-        await recover(stage, "e")
-        await stage.until(healthy("abcde"), WELL, "well")
+        await other_images_await_the_holder(stage)
 
     told("abcde", story)
 
@@ -418,14 +428,8 @@ def test_a_peer_tells_of_a_newer_generation_whose_holder_it_alone_reaches() -> N
         await heard_by_one_image(stage)
 
         stage.network.cut |= {(name, "e") for name in "bcd"}
-        on(stage, "bcd")
-        await stage.for_seconds(LONG)
 
-        assert not serves(stage)
-        stage.network.heal()
-        await stage.for_seconds(10)
-        await recover(stage, "e")
-        await stage.until(healthy("abcde"), WELL, "well")
+        await other_images_await_the_holder(stage)
 
     told("abcde", story)
 
