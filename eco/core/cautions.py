@@ -83,6 +83,7 @@ def _held_by(view: View, names: set[str]) -> Iterator[DataSet]:
     for name in sorted(names & view.reports.keys()):
         r = view.reports[name]
         log = DataSet(name, MEMBER, r.generation, r.incarnation, r.last_term, r.last_index, "", r.registry_id)
+        log = log if r.forced else replace(log, committed=view.committed_by(r))
         has_log = r.last_index or r.holding is Holding.RUNNING  # an etcd without a quorum may be slow to say how long
         held = (log, *r.aside) if r.generation and has_log and not view.is_alien(r) else r.aside
         yield from (replace(s, volume=r.volume) for s in held)
@@ -91,8 +92,10 @@ def _held_by(view: View, names: set[str]) -> Iterator[DataSet]:
 def passed_on(view: View, told: Cautions) -> tuple[DataSet, ...]:
     """What I tell my peers of the data of others. Beside a quorum nothing is remembered; but who is not of its
     generation tells who serves, as its own report does not say so."""
+    if not view.quorum_seen:
+        return told.offered
     newer = {name for name, r in view.reports.items() if r.serving and r.generation > view.generation}
-    return tuple(_held_by(view, newer)) if view.quorum_seen else told.offered
+    return tuple(_held_by(view, newer))
 
 
 def _orders(view: View, told: Cautions) -> dict[str, bool]:

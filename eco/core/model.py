@@ -473,7 +473,8 @@ class DataSet(Struct, frozen=True):
 
     `place` is `MEMBER` or the name of a directory below `eco/old/`. (`last_term`, `last_index`) is the
     log's last entry, by which Raft ranks logs. `registry_id` is that of one that was set aside, where its stamp tells.
-    `volume` is the one that its holder has told of, where it is remembered of a peer.
+    Where it is remembered of a peer, `volume` is the one that its holder has told of, and `committed` the last raft
+    index that it has called so.
     """
 
     holder: str
@@ -485,6 +486,7 @@ class DataSet(Struct, frozen=True):
     damage: str = ""
     registry_id: str = ""
     volume: str = ""
+    committed: int = 0
 
     @property
     def is_unread(self) -> bool:

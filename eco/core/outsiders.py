@@ -68,10 +68,8 @@ def late_learners(view: View, remembered: Collection[Voter] = ()) -> set[str]:
 
 
 def told_of(view: View, remembered: Collection[DataSet] = ()) -> tuple[DataSet, ...]:
-    """What nodes have said that they hold, as I or a peer have heard it: I may have come since, or not reach them. A
-    peer may not see the quorum that ends it, nor have had the store that tells another cluster's data from ours."""
-    heard = () if view.quorum_seen else (s for r in view.reports.values() if not view.is_alien(r) for s in r.heard)
-    return (*remembered, *(s for s in heard if not view.is_another(s.registry_id)))
+    """What nodes have said that they hold, as I or a peer have heard it."""
+    return (*remembered, *view.heard)
 
 
 def late_holders(view: View, held: Collection[DataSet]) -> set[str]:

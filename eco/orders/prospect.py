@@ -157,8 +157,12 @@ def _trouble(report: Report) -> str:
 
 def _remembered(view: View) -> Memory:
     """Of somebody patient who has heard called committed all that any agent has, as if it held the newest data."""
-    committed = max((r.ever_committed for r in _ours(view) if r.newest == view.newest), default=0)
-    return replace(PATIENT, cautions=Cautions(committed=(view.newest, committed)))
+    return replace(PATIENT, cautions=Cautions(committed=(view.newest, _committed(view))))
+
+
+def _committed(view: View) -> int:
+    """The highest raft index of the newest generation that any agent has heard called committed."""
+    return max([view.heard_of(view.newest), *(r.ever_committed for r in _ours(view) if r.newest == view.newest)])
 
 
 def forgotten(view: View) -> str:
@@ -223,18 +227,22 @@ def frozen_view(o: Observation, *, resumed: bool = True) -> View:
     that is paused does neither until it is `resumed`, and one with another cluster's data never does."""
     view = View(o)
     idle = {name for name, r in view.reports.items() if (r.paused and not resumed) or view.is_alien(r)}
-    peers = {name: sight if name in idle else _as_if_frozen(sight, view.next_number) for name, sight in o.peers.items()}
+    number, committed = view.next_number, _committed(view)
+    peers = {name: said if name in idle else _as_if_frozen(said, number, committed) for name, said in o.peers.items()}
     stopped = {name for name, r in view.reports.items() if r.holding is Holding.RUNNING and r.situation} - idle
     return View(replace(o, peers=peers, probes={**o.probes, **dict.fromkeys(stopped, Known(False))}))
 
 
-def _as_if_frozen(sight: Sight[Report], number: int) -> Sight[Report]:
+def _as_if_frozen(sight: Sight[Report], number: int, committed: int) -> Sight[Report]:
     if isinstance(sight, Unknown):
         return sight
     match sight.value.holding:
         case Holding.RUNNING:  # nobody knows how far the log reaches while etcd writes it
-            term = sight.value.last_term or FAR  # told until it has had a leader
-            return Known(replace(sight.value, holding=Holding.HOLDING, frozen=number, last_term=term, last_index=FAR))
+            term, index = sight.value.last_term, sight.value.last_index  # told until it has had a leader
+            index = index if term and index < committed else FAR  # only a leader could give it what it lacks
+            return Known(
+                replace(sight.value, holding=Holding.HOLDING, frozen=number, last_term=term or FAR, last_index=index)
+            )
         case Holding.HOLDING | Holding.DAMAGED:
             return Known(replace(sight.value, frozen=number))
         case Holding.EMPTY | Holding.LATE:

@@ -547,8 +547,8 @@ TRACES = (
     mutant(
         "set back: an etcd that was never off does not count",
         "eco/core/view/logs.py",
-        "r.last_index if r.member_id in self.grown else r.committed",
-        "r.committed",
+        "report.last_index if report.member_id in self.grown else report.committed",
+        "report.committed",
         "tests/core/test_other_histories.py"
         "::test_a_second_image_is_not_started_while_an_etcd_that_was_never_off_has_more",
     ),

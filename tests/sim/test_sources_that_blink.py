@@ -149,8 +149,9 @@ def test_a_plain_order_awaits_who_has_told_young_images_of_more_and_what_is_lost
     told("abc", story, snapshots_every=100 * OFTEN, loses=True)
 
 
+@pytest.mark.parametrize("witness", ["an image", "empty"])
 @pytest.mark.parametrize("returns", [True, False])
-def test_young_images_that_have_only_a_peers_word_for_more_await_who_has_it(*, returns: bool) -> None:
+def test_young_images_that_have_only_a_peers_word_for_more_await_who_has_it(witness: str, *, returns: bool) -> None:
     async def story(stage: Stage) -> None:
         await stage.for_seconds(15)
         stage.store.down = "503"
@@ -160,6 +161,8 @@ def test_young_images_that_have_only_a_peers_word_for_more_await_who_has_it(*, r
         off(stage)
         stage.store.recover()
         put_back(stage, before, "abcd")
+        if witness == "empty":
+            stage.machines["d"].volume.wipe()
         on(stage, "de")
         await stage.for_seconds(30)
 
@@ -172,6 +175,7 @@ def test_young_images_that_have_only_a_peers_word_for_more_await_who_has_it(*, r
             on(stage, "e")
             await stage.until(healthy("abcde"), WELL, "well")
         else:
+            assert "may be lost" in prospect(await looked(stage, "a"), Policy()).loss
             stage.judge.obeying = True
             await recover(stage, "a", "e")
             await stage.until(founded(2), WELL, "recovered")

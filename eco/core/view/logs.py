@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from functools import cached_property
 
-from eco.core.model import Holding, Id, Report
+from eco.core.model import DataSet, Holding, Id, Report
 from eco.core.view.rosters import Rosters
 
 
@@ -57,13 +57,28 @@ class Logs(Rosters):
     @property
     def recalled(self) -> int:
         """The same as my peers remember it of this outage: I may have come since."""
-        return max((r.ever_committed for r in self.kin if r.newest == self.generation), default=0)
+        of_kin = (r.ever_committed for r in self.kin if r.newest == self.generation)
+        return max([self.heard_of(self.generation), *of_kin])
+
+    @cached_property
+    def heard(self) -> tuple[DataSet, ...]:
+        """What nodes have said that they hold, as my peers have heard it: I may have come since, or not reach them. A
+        peer may not see the quorum that ends it, nor have had the store that tells another cluster's data from ours."""
+        told = (s for r in self.reports.values() if not self.is_alien(r) for s in r.heard)
+        return () if self.quorum_seen else tuple(s for s in told if not self.is_another(s.registry_id))
+
+    def heard_of(self, generation: int) -> int:
+        """The highest raft index of this generation that those call committed. A peer needs no data to tell it."""
+        return max((s.committed for s in self.heard if s.generation == generation), default=0)
+
+    def committed_by(self, report: Report) -> int:
+        """The last raft index that a peer knows to be committed: all that its etcd has, once that has had a leader."""
+        return report.last_index if report.member_id in self.grown else report.committed
 
     @cached_property
     def surely_committed(self) -> int:
         """That by the last sign of life, the members' own logs, and every etcd that was never off. A copy may have gone
         its own way, in a drill."""
-        own = (r for r in self.kin if not self.is_copy(r))
-        told = [r.last_index if r.member_id in self.grown else r.committed for r in own]
+        told = [self.committed_by(r) for r in self.kin if not self.is_copy(r)]
         mine = self.disk.committed if self.disk is not None and not self.guest else 0
         return max([self.beaten(self.generation), mine, *told])
