@@ -83,7 +83,7 @@ def _held_by(view: View, names: set[str]) -> Iterator[DataSet]:
     for name in sorted(names & view.reports.keys()):
         r = view.reports[name]
         log = DataSet(name, MEMBER, r.generation, r.incarnation, r.last_term, r.last_index, "", r.registry_id)
-        log = log if r.forced else replace(log, committed=view.committed_by(r))
+        log = log if r.forced else replace(log, committed=view.committed_by(r), cluster_id=r.cluster_id)
         has_log = r.last_index or r.holding is Holding.RUNNING  # an etcd without a quorum may be slow to say how long
         held = (log, *r.aside) if r.generation and has_log and not view.is_alien(r) else r.aside
         yield from (replace(s, volume=r.volume) for s in held)

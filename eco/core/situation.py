@@ -21,7 +21,7 @@ from eco.core.outsiders import strangers, telling, told_of
 from eco.core.seeding import listed, may_have_served, obstacle_to_birth
 from eco.core.setback import unborn
 from eco.core.sight import Unknown
-from eco.core.survivors import archive_of, generation_told, nothing_left
+from eco.core.survivors import archive_of, generation_told, newer, nothing_left
 from eco.core.view import FORCED, Evidence
 
 if TYPE_CHECKING:
@@ -244,7 +244,8 @@ def dormant(view: View, memory: Memory, policy: Policy) -> str:
         return ""
     if unusable(view, policy) or (not disk.stamped and view.registry is None):
         return ""
-    if view.orders and _traced(view):
+    given_up = newer(view, memory.cautions.offered) and not _outdated(view, memory)
+    if view.orders and (_traced(view) or given_up):
         return ""
     futile = process.failures >= policy.give_up_starts
     if disk.stamped and recovery.due(view, memory, policy) and (futile or outvoted(view, memory, policy)):
@@ -350,11 +351,10 @@ def _outdated(view: View, memory: Memory) -> str:
     """A node has told of a newer generation, and is silent or may lack its volume, while the store fails or has lost
     that charter."""
     told = told_of(view, memory.cautions.offered)
-    for s in told:
+    for s in newer(view, memory.cautions.offered):
         listed_ = view.group is None or view.presence(s.holder) is Presence.PRESENT
         given_up = s.holder in view.named_lost or (view.orders != () and not listed_)
-        newer = s.registry_id == view.my_registry != "" and s.generation > view.newest > 0
-        if newer and s.holder not in telling(view, told) and not given_up:
+        if s.holder not in telling(view, told) and not given_up:
             word = f"eco recover {f'--lost {s.holder}' if listed_ else '--yes'}"
             # No order can name anybody in a registry that has lost the charter of my own data.
             nameless = listed_ and view.registry is not None and not view.founded_since(view.generation)

@@ -162,7 +162,8 @@ def _remembered(view: View) -> Memory:
 
 def _committed(view: View) -> int:
     """The highest raft index of the newest generation that any agent has heard called committed."""
-    return max([view.heard_of(view.newest), *(r.ever_committed for r in _ours(view) if r.newest == view.newest)])
+    current = (r for r in _ours(view) if r.newest == view.newest)
+    return max((max(r.ever_committed, view.heard_of(r.newest, r.cluster_id)) for r in current), default=0)
 
 
 def forgotten(view: View) -> str:

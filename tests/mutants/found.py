@@ -15,6 +15,9 @@ BIRTHS = "tests/sim/test_traces_of_births.py::test_"
 ABROAD = "tests/sim/test_another_clusters_store.py::test_"
 MISTAKES = "tests/sim/test_human_mistakes.py::test_"
 UNRECORDED = "tests/sim/test_members_off_the_record.py::test_"
+GIVES_UP = (
+    "tests/sim/test_sources_that_blink.py::test_an_order_that_gives_up_a_newer_generation_says_so_and_starts_no_image"
+)
 
 NEVER_SERVED = (
     Edit("eco/core/seeding.py", "quorate = len(begun) >= majority(len(charter.founders))", "quorate = False"),
@@ -1944,7 +1947,7 @@ FOUND = (
     mutant(
         "found: another cluster's log is kin",
         "eco/core/view/logs.py",
-        ' and r.cluster_id in ("", cluster_id)',
+        ' and r.cluster_id in ("", self._my_cluster)',
         "",
         "tests/sim/test_another_clusters_store.py::test_its_longer_log_on_a_further_node_does_not_hold_up_a_cluster_that_was_set_back",
     ),
@@ -3679,9 +3682,30 @@ FOUND = (
         "tests/sim/test_sources_that_blink.py::test_young_images_that_have_only_a_peers_word_for_more_await_who_has_it[True-empty]",
     ),
     mutant(
+        "found: a generation that a peer has told of is given up without a word",
+        "eco/core/survivors.py",
+        "for s in newer(view, remembered)",
+        "for s in ()",
+        f"{GIVES_UP}[called lost]",
+    ),
+    mutant(
+        "found: images are started under the order that gives up a newer generation",
+        "eco/core/situation.py",
+        " or given_up)",
+        ")",
+        f"{GIVES_UP}[terminated]",
+    ),
+    mutant(
+        "found: what a lost generation has committed is asked of another of its number",
+        "eco/core/view/logs.py",
+        " and s.cluster_id == cluster_id",
+        "",
+        f"{GIVES_UP}[called lost]",
+    ),
+    mutant(
         "found: eco recover does not hear from an empty node how far entries were committed",
         "eco/orders/prospect.py",
-        "view.heard_of(view.newest)",
+        "view.heard_of(r.newest, r.cluster_id)",
         "0",
         "tests/sim/test_sources_that_blink.py::test_young_images_that_have_only_a_peers_word_for_more_await_who_has_it[False-empty]",
     ),

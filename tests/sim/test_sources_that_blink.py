@@ -535,6 +535,33 @@ def test_a_provider_that_fails_makes_no_plain_order_give_up_who_told_of_a_newer_
     told("abc", story)
 
 
+@pytest.mark.parametrize("holder", ["called lost", "terminated"])
+def test_an_order_that_gives_up_a_newer_generation_says_so_and_starts_no_image(holder: str) -> None:
+    """The images are a majority of their own time, and the store is of that time, too."""
+
+    async def story(stage: Stage) -> None:
+        await told_of_a_newer_generation(stage, "is an old copy")
+        off(stage, "c")
+        if holder == "terminated":
+            destroy(stage, "c")
+            stage.add("d").start_agent()
+        await stage.for_seconds(30)
+        newer = "all that generation 2 has written"
+        assert newer in prospect(await looked(stage, "a"), Policy()).loss
+
+        stage.judge.obeying = True
+        await recover(stage, "a", *("c" if holder == "called lost" else ""))
+        await stage.until(lambda _: founded(2)(stage) or serves(stage), WELL, "recovered", every=INSTANT)
+
+        assert founded(2)(stage)
+        loss = stage.judge.charters[2].loss
+        assert loss is not None
+        assert newer in loss.says
+        await stage.until(serve("ab"), WELL, "they go on")
+
+    told("abc", story, loses=True)
+
+
 def test_images_in_an_emptied_store_name_a_way_out_that_works_when_the_newer_generation_is_lost() -> None:
     """`--lost` is refused until their own charter is given back, and that waits for their etcds."""
     stage = Stage(SEED, "abc")

@@ -24,12 +24,15 @@ class Logs(Rosters):
         return frozenset(r.member_id for r in running if not r.committed)
 
     @property
+    def _my_cluster(self) -> Id:
+        return (self.disk.cluster_id or self.disk.stamp.cluster_id) if self.disk is not None else ""
+
+    @property
     def kin(self) -> list[Report]:
         """The peers whose logs compare with mine: those of my cluster and generation, as other clusters have the same
         numbers. One that was forced has gone its own way."""
-        cluster_id = (self.disk.cluster_id or self.disk.stamp.cluster_id) if self.disk is not None else ""
         unforced = [r for r in self.reports.values() if not r.forced]
-        return [r for r in unforced if r.generation == self.generation and r.cluster_id in ("", cluster_id)]
+        return [r for r in unforced if r.generation == self.generation and r.cluster_id in ("", self._my_cluster)]
 
     def is_copy(self, report: Report) -> bool:
         """Whether a peer tells of another node's log: by its own word, as the records may be away. That says nothing
@@ -58,7 +61,7 @@ class Logs(Rosters):
     def recalled(self) -> int:
         """The same as my peers remember it of this outage: I may have come since."""
         of_kin = (r.ever_committed for r in self.kin if r.newest == self.generation)
-        return max([self.heard_of(self.generation), *of_kin])
+        return max([self.heard_of(self.generation, self._my_cluster), *of_kin])
 
     @cached_property
     def heard(self) -> tuple[DataSet, ...]:
@@ -67,9 +70,11 @@ class Logs(Rosters):
         told = (s for r in self.reports.values() if not self.is_alien(r) for s in r.heard)
         return () if self.quorum_seen else tuple(s for s in told if not self.is_another(s.registry_id))
 
-    def heard_of(self, generation: int) -> int:
-        """The highest raft index of this generation that those call committed. A peer needs no data to tell it."""
-        return max((s.committed for s in self.heard if s.generation == generation), default=0)
+    def heard_of(self, generation: int, cluster_id: Id) -> int:
+        """The highest raft index that those call committed in this generation and cluster: a store that was rolled back
+        gives a number twice. A peer needs no data to tell it."""
+        theirs = (s for s in self.heard if s.generation == generation and s.cluster_id == cluster_id)
+        return max((s.committed for s in theirs), default=0)
 
     def committed_by(self, report: Report) -> int:
         """The last raft index that a peer knows to be committed: all that its etcd has, once that has had a leader."""
