@@ -53,7 +53,7 @@ def loss(view: View, source: DataSet | Snapshot | None, memory: Memory) -> str:
         return f"{theirs} would be lost, also where a log or a snapshot still holds it"
     if survivors.complete(view, memory):
         acknowledged = f"nothing that generation {view.charter.number} has acknowledged"
-        return f"{acknowledged} would be lost: the logs that are left include every quorum's"
+        return f"{acknowledged} would be lost: the logs that are left include every quorum's{_copy(view, source)}"
     lost = sorted({view.called(v) for voters in view.voter_sets for v in voters if not survivors.readable(view, v)})
     if source.damage:
         others = [name for name in lost if name != source.holder]
@@ -62,6 +62,15 @@ def loss(view: View, source: DataSet | Snapshot | None, memory: Memory) -> str:
     if survivors.lossless(view) or not lost:
         return "more was committed than the logs that are left hold: the writes behind their end may be lost"
     return f"writes that only {listed(lost)} held may be lost; the others are kept down to the last entry"
+
+
+def _copy(view: View, source: DataSet) -> str:
+    """The clause that warns of a copy which outranks other logs: terms and indices do not tell that of a drill."""
+    if source.place != MEMBER or not view.is_copy(view.reports[source.holder]):
+        return ""
+    others = sorted({s.holder for s in survivors.data_sets(view) if s.place == MEMBER} - {source.holder})
+    own_way = f"if the copy of another node's disk on {source.holder} has gone its own way, as in a drill"
+    return f"; but {own_way}, what {listed(others)} wrote beside it is lost, and not reported" if others else ""
 
 
 def _behind(view: View, source: Snapshot) -> str:

@@ -45,8 +45,8 @@ def request(o: Observation, wish: Wish) -> RecoverRequest:
             f"generation {newest_held(view)} serves, through {listed(list(through))}: a recovery would only harm"
         )
     if unwatched := _unwatched(view):
-        serves = f"etcd answers on {listed(unwatched)}, where no agent runs it, and that may be a quorum that serves"
-        raise Refused(f"{serves}: start the agents there, on the data directory that etcd has, or stop etcd")
+        serves = f"etcd listens on {listed(unwatched)}, where no agent tells of it, and may be a quorum that serves"
+        raise Refused(f"{serves}: start or resume the agents there, on the data directory that etcd has, or stop etcd")
     lacks = forgotten(view)
     if lacks and wish:
         raise Refused(f"{lacks}: it is given back first, by `eco recover --yes` without another flag")
@@ -128,13 +128,21 @@ def _lost(view: View, name: str) -> set[tuple[str, str]]:
     former = (v for _, v in view.former_since(1) if v.name == name and not in_force)
     unknown |= {(name, v.incarnation) for v in former if view.evidence(v) is Evidence.UNKNOWN}
     if not in_force and not past and not unknown:
-        known = sorted({v.name for voters in view.voter_sets for v in voters})
-        others = f"the voters are {listed(known)}" if known else "no record names any"
-        raise Refused(f"no voter is called {name}; {others}")
+        raise Refused(_not_missed(view, name))
     silent = [v for v in past if _is_silent(view, v)]
     for voter in in_force or ([] if silent else past):
         _check_silence(view, voter)
     return unknown | {(voter.name, voter.incarnation) for voter in (*in_force, *silent)}
+
+
+def _not_missed(view: View, name: str) -> str:
+    """Why a node that is no voter, and that nothing here awaits, is not called lost."""
+    if (report := view.reports.get(name)) is not None and report.holding.is_something:
+        way_out = f"an agent that awaits it does not reach it: mend the network, or stop eco on {name} to give it up"
+        return f"{name} reports ({report.situation}), and holds data: who reports is not lost; {way_out}"
+    known = sorted({v.name for voters in view.voter_sets for v in voters})
+    others = f"the voters are {listed(known)}" if known else "no record names any"
+    return f"no voter is called {name}; {others}"
 
 
 def returned(view: View) -> list[str]:

@@ -417,6 +417,7 @@ def test_no_sentence_is_said_of_what_is_not_known() -> None:
     [
         (look(a=report("a"), b=report("b")), ("b",), "b reports (WAITING_FOR_QUORUM), and holds its data"),
         (look(a=report("a")), ("z",), "no voter is called z; the voters are a, b and c"),
+        (look(a=report("a"), d=report("d", member_id="4")), ("d",), "does not reach it: mend the network, or stop eco"),
         (
             look(a=report("a", serving=True, situation="SERVING", holding=Holding.RUNNING, member_id="1")),
             ("b",),
@@ -835,7 +836,7 @@ def test_no_order_is_given_beside_a_majority_whose_etcds_are_not_their_agents() 
 
     _, refusal = considered(o, "c")
 
-    assert refusal.startswith("etcd answers on a and b, where no agent runs it")
+    assert refusal.startswith("etcd listens on a and b, where no agent tells of it")
     assert considered(replace(o, probes={**o.probes, "b": Known(False)}), "c")[0].obstacle.endswith("else stop it")
 
 

@@ -6,17 +6,18 @@ from typing import TYPE_CHECKING
 
 import pytest
 
+from eco.core.policy import Policy
+from eco.orders.prospect import prospect
 from eco.sim.stage import healthy
 from tests.sim.plays import copied
 from tests.sim.stories import AVAILABLE, INSTANT, LONG, WELL, destroy, frozen, generations, leader, told, wipe
 from tests.sim.test_other_times import put_back
-from tests.sim.test_restored_stores import recover
+from tests.sim.test_restored_stores import looked, recover
 from tests.sim.test_reverts_and_more import off, on, restore_two_machines
 from tests.sim.test_set_back import images, power_cycled, set_back
 from tests.sim.test_who_had_come_how_far import serves
 
 if TYPE_CHECKING:
-    from eco.core.policy import Policy
     from eco.sim.disk import Volume
     from eco.sim.stage import Stage
 
@@ -248,6 +249,7 @@ def test_a_copy_that_has_gone_further_in_a_drill_is_not_recovered_from_unasked()
         assert generations(stage) == [1]
         assert "only d has them, in a copy of another node's disk" in stage.scene()
         assert not frozen(stage.machines["d"])(stage)
+        assert "as in a drill, what a, b and c wrote beside it" in prospect(await looked(stage, "a"), Policy()).loss
         wipe(stage.machines["d"])
 
         await stage.until(serves, WELL, "it serves")
