@@ -75,7 +75,9 @@ def _offered(view: View, told: Cautions) -> tuple[DataSet, ...]:
     if view.quorum_seen:
         return ()
     heard = telling(view, told.offered)
-    return (*(s for s in told.offered if s.holder not in heard), *_held_by(view, heard))
+    kept = (s for s in told.offered if s.holder not in heard and s.witness not in heard)
+    hearsay = (s for s in view.heard if s.holder not in heard and s.witness in heard)
+    return (*kept, *hearsay, *_held_by(view, heard))
 
 
 def _held_by(view: View, names: set[str]) -> Iterator[DataSet]:

@@ -64,7 +64,7 @@ class Cautions(Struct, frozen=True):
     last_learners: tuple[Voter, ...] = ()
     """The learners when a quorum was last seen to serve, and since, as a roster would have them: none does."""
     offered: tuple[DataSet, ...] = ()
-    """What peers have last said that they hold, since a quorum was seen to serve."""
+    """What peers have last said that they hold, or that others do, since a quorum was seen to serve."""
     elsewhere: tuple[str, ...] = ()
     """The peers that were last seen to keep this cluster's records in another store, while mine has no charter."""
     listed: tuple[str, ...] = ()

@@ -44,12 +44,13 @@ def outvoted(view: View, memory: Memory, policy: Policy) -> str:
     lacks = any(not _may_start(view, voters, committed, early=early) for voters in mine)
     if not mine:  # I may have been replaced, and my disk be from before that
         lacks = view.logs.get(view.my_id, 0) < committed
-    if not lacks:
+    crowded = any(_others_may_run(view, memory, voters, committed) for voters in mine)
+    if not (lacks or crowded):
         return ""
     if view.orders:
         return f"entries up to {committed} were committed, and I lack some: who has them leads a recovery"
     patience = policy.unhealthy_member_ttl
-    forgot = view.reverted or any(_most_lack(view, voters, committed) for voters in mine)
+    forgot = crowded or view.reverted or any(_most_lack(view, voters, committed) for voters in mine)
     if forgot or (mine and committed > view.committed):  # as in any recovery
         patience = inf if policy.recovery_waits else policy.recovery_patience
     copy_missed = inf if memory.copy_heard is None else view.o.now - memory.copy_heard
@@ -100,9 +101,21 @@ def _most_lack(view: View, voters: tuple[Voter, ...], committed: int) -> bool:
     return sum(v.member_id in short for v in voters) >= majority(len(voters))
 
 
+def _others_may_run(view: View, memory: Memory, voters: tuple[Voter, ...], committed: int) -> bool:
+    """Whether I am of a majority that lacks something, with those that have told so and fallen silent: they may run.
+    Beside an etcd that has everything their turn is mine, as it needs my vote."""
+    if any(r.holding is Holding.RUNNING and r.last_index >= committed for r in _peers(view)):
+        return False
+    logs = (s for s in memory.cautions.offered if (s.place, s.generation) == (MEMBER, view.generation))
+    told = {s.holder for s in logs if 0 < s.last_index < committed} - view.reports.keys()
+    silent = {v.member_id for v in voters if v.name in told and view.evidence(v) not in LOST}
+    short = view.short_of(committed) | silent
+    return bool(silent) and view.my_id in short and sum(v.member_id in short for v in voters) >= majority(len(voters))
+
+
 def ever_committed(view: View, memory: Memory) -> int:
     """The highest raft index that anything has called committed in this outage: who falls silent takes nothing back."""
-    return max(heard_committed(view, memory), view.recalled)
+    return max(heard_committed(view, memory), view.recalled(memory.cautions.offered))
 
 
 def heard_committed(view: View, memory: Memory) -> int:

@@ -474,7 +474,8 @@ class DataSet(Struct, frozen=True):
     `place` is `MEMBER` or the name of a directory below `eco/old/`. (`last_term`, `last_index`) is the
     log's last entry, by which Raft ranks logs. `registry_id` is that of one that was set aside, where its stamp tells.
     Where it is remembered of a peer, `volume` is the one that its holder has told of, and `committed` the last raft
-    index that it has called so, of the cluster with this `cluster_id`.
+    index that it has called so, of the cluster with this `cluster_id`; `witness` is the peer whose word that is, where
+    it is not the holder's own.
     """
 
     holder: str
@@ -488,6 +489,7 @@ class DataSet(Struct, frozen=True):
     volume: str = ""
     committed: int = 0
     cluster_id: Id = ""
+    witness: str = ""
 
     @property
     def is_unread(self) -> bool:

@@ -120,8 +120,9 @@ def complete(view: View, memory: Memory) -> bool:
     """Whether the frozen logs prove that nothing is missing, and nobody has called more committed than they reach."""
     generation, index = memory.cautions.committed
     reach = max((s.last_index for s in data_sets(view) if s.generation == generation), default=0)
-    reached = generation != view.newest or max(index, view.recalled) <= reach
-    return lossless(view) and reached and not vanished(view, memory.cautions.offered)
+    told = memory.cautions.offered
+    reached = generation != view.newest or max(index, view.recalled(told)) <= reach
+    return lossless(view) and reached and not vanished(view, told)
 
 
 def needs_snapshots(view: View, memory: Memory) -> bool:

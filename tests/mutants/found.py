@@ -691,7 +691,9 @@ FOUND = (
         "found: a log without its tail proves that nothing is lost",
         (
             Edit("eco/core/survivors.py", " or report.shortened else", " else"),
-            Edit("eco/core/survivors.py", "generation != view.newest or max(index, view.recalled) <= reach", "True"),
+            Edit(
+                "eco/core/survivors.py", "generation != view.newest or max(index, view.recalled(told)) <= reach", "True"
+            ),
         ),
         (
             "tests/sim/test_traces_of_recoveries.py::test_a_log_whose_tail_is_dropped_does_not_prove_that_nothing_is_lost",
@@ -854,7 +856,7 @@ FOUND = (
     mutant(
         "found: young images prove that nothing is missing",
         "eco/core/survivors.py",
-        "generation != view.newest or max(index, view.recalled) <= reach",
+        "generation != view.newest or max(index, view.recalled(told)) <= reach",
         "True",
         "tests/sim/test_sources_that_blink.py::test_a_plain_order_awaits_who_has_told_young_images_of_more_and_what_is_lost_with_it_is_said",
     ),
@@ -3663,14 +3665,14 @@ FOUND = (
     mutant(
         "found: young images start although a peer has heard more called committed",
         "eco/core/forgetting.py",
-        ", view.recalled)",
+        ", view.recalled(memory.cautions.offered))",
         ", 0)",
         "tests/sim/test_sources_that_blink.py::test_young_images_that_have_only_a_peers_word_for_more_await_who_has_it[True-an image]",
     ),
     mutant(
         "found: young images tell of no loss although a peer has heard more called committed",
         "eco/core/survivors.py",
-        "max(index, view.recalled)",
+        "max(index, view.recalled(told))",
         "index",
         "tests/sim/test_sources_that_blink.py::test_young_images_that_have_only_a_peers_word_for_more_await_who_has_it[False-an image]",
     ),
@@ -3701,6 +3703,41 @@ FOUND = (
         " and s.cluster_id == cluster_id",
         "",
         f"{GIVES_UP}[called lost]",
+    ),
+    mutant(
+        "found: a peer's word about another ends with its silence",
+        "eco/core/cautions.py",
+        "*kept, *hearsay, ",
+        "*kept, ",
+        "tests/sim/test_sources_that_blink.py::test_what_a_peer_has_told_of_a_newer_generation_outlasts_its_silence[False]",
+    ),
+    mutant(
+        "found: eco recover does not hear what agents have from a silent peer",
+        "eco/core/view/logs.py",
+        "s.witness and self.o.me",
+        "s.witness",
+        "tests/sim/test_sources_that_blink.py::test_young_images_that_have_only_a_peers_word_for_more_await_who_has_it[False-silent since]",
+    ),
+    mutant(
+        "found: a young image takes the turn of one that runs and is silent",
+        "eco/core/forgetting.py",
+        "return bool(silent) and",
+        "return False and",
+        "tests/sim/test_sources_that_blink.py::test_a_young_image_does_not_take_the_turn_of_another_that_runs_and_falls_silent[True]",
+    ),
+    mutant(
+        "found: a young image does so after three minutes",
+        "eco/core/forgetting.py",
+        "forgot = crowded or ",
+        "forgot = ",
+        "tests/sim/test_sources_that_blink.py::test_a_young_image_does_not_take_the_turn_of_another_that_runs_and_falls_silent[True]",
+    ),
+    mutant(
+        "found: a young image keeps its vote from an etcd that has everything",
+        "eco/core/forgetting.py",
+        "r.holding is Holding.RUNNING and r.last_index >= committed for",
+        "False for",
+        "tests/sim/test_sources_that_blink.py::test_a_young_image_does_not_take_the_turn_of_another_that_runs_and_falls_silent[False]",
     ),
     mutant(
         "found: eco recover does not hear from an empty node how far entries were committed",

@@ -115,23 +115,46 @@ def test_a_learner_that_was_heard_while_the_store_failed_is_awaited_when_that_is
     told("abc", story)
 
 
-def test_a_plain_order_awaits_who_has_told_young_images_of_more_and_what_is_lost_with_it_is_said() -> None:
-    """No sign of life is younger than they are, so that their logs look like those of a majority that has all."""
+async def young_images_beside_a_paused_voter(stage: Stage) -> None:
+    """c has everything. No sign of life is younger than a and b, so that their logs look like those of a majority that
+    has all."""
+    await stage.for_seconds(15)
+    stage.store.down = "503"
+    before = await power_cycled(stage)
+    await stage.for_seconds(25)
+    stage.machines["c"].set_paused(paused=True)
+    await stage.until(in_step("c"), WELL, "in step", every=INSTANT)
+    off(stage)
+    stage.store.recover()
+    put_back(stage, before, "ab")
+    on(stage, "c")
+    await stage.for_seconds(3)
+    on(stage, "ab")
+    await stage.for_seconds(30)
 
+
+@pytest.mark.parametrize("returns", [True, False])
+def test_a_young_image_does_not_take_the_turn_of_another_that_runs_and_falls_silent(*, returns: bool) -> None:
     async def story(stage: Stage) -> None:
-        await stage.for_seconds(15)
-        stage.store.down = "503"
-        before = await power_cycled(stage)
-        await stage.for_seconds(25)
-        stage.machines["c"].set_paused(paused=True)
-        await stage.until(in_step("c"), WELL, "in step", every=INSTANT)
-        off(stage)
-        stage.store.recover()
-        put_back(stage, before, "ab")
-        on(stage, "c")
-        await stage.for_seconds(3)
-        on(stage, "ab")
-        await stage.for_seconds(30)
+        await young_images_beside_a_paused_voter(stage)
+        (first,) = (name for name in "ab" if stage.machines[name].process)
+
+        isolate(stage, first)
+        await stage.for_seconds(2 * LONG)
+        if returns:
+            stage.network.heal()
+            await stage.for_seconds(30)
+
+        assert not serves(stage)
+        stage.machines["c"].set_paused(paused=False)
+        await stage.until(serves, 30, "it serves")
+
+    told("abc", story, snapshots_every=100 * OFTEN)
+
+
+def test_a_plain_order_awaits_who_has_told_young_images_of_more_and_what_is_lost_with_it_is_said() -> None:
+    async def story(stage: Stage) -> None:
+        await young_images_beside_a_paused_voter(stage)
         off(stage, "c")
 
         await recover(stage, "a")
@@ -149,7 +172,7 @@ def test_a_plain_order_awaits_who_has_told_young_images_of_more_and_what_is_lost
     told("abc", story, snapshots_every=100 * OFTEN, loses=True)
 
 
-@pytest.mark.parametrize("witness", ["an image", "empty"])
+@pytest.mark.parametrize("witness", ["an image", "empty", "silent since"])
 @pytest.mark.parametrize("returns", [True, False])
 def test_young_images_that_have_only_a_peers_word_for_more_await_who_has_it(witness: str, *, returns: bool) -> None:
     async def story(stage: Stage) -> None:
@@ -168,16 +191,19 @@ def test_young_images_that_have_only_a_peers_word_for_more_await_who_has_it(witn
 
         off(stage, "e")
         on(stage, "abc")
+        if witness == "silent since":
+            await stage.for_seconds(30)
+            off(stage, "d")
         await stage.for_seconds(LONG)
 
         assert not serves(stage)
         if returns:
-            on(stage, "e")
+            on(stage, "de")
             await stage.until(healthy("abcde"), WELL, "well")
         else:
             assert "may be lost" in prospect(await looked(stage, "a"), Policy()).loss
             stage.judge.obeying = True
-            await recover(stage, "a", "e")
+            await recover(stage, "a", *("de" if witness == "silent since" else "e"))
             await stage.until(founded(2), WELL, "recovered")
             assert stage.judge.charters[2].loss is not None
 
@@ -402,6 +428,7 @@ async def other_images_await_the_holder(stage: Stage) -> None:
 
     assert not serves(stage)
     stage.network.heal()
+    on(stage)
     await stage.for_seconds(10)
     await recover(stage, "e")
     await stage.until(healthy("abcde"), WELL, "well")
@@ -432,6 +459,21 @@ def test_a_peer_tells_of_a_newer_generation_whose_holder_it_alone_reaches() -> N
         await heard_by_one_image(stage)
 
         stage.network.cut |= {(name, "e") for name in "bcd"}
+
+        await other_images_await_the_holder(stage)
+
+    told("abcde", story)
+
+
+@pytest.mark.parametrize("reboot", [False, True])
+def test_what_a_peer_has_told_of_a_newer_generation_outlasts_its_silence(*, reboot: bool) -> None:
+    async def story(stage: Stage) -> None:
+        await heard_by_one_image(stage)
+        stage.network.cut |= {(name, "e") for name in "bcd"}
+        on(stage, "bcd")
+        await stage.for_seconds(30)
+
+        off(stage, "abcd" if reboot else "a")
 
         await other_images_await_the_holder(stage)
 

@@ -3,9 +3,15 @@
 from __future__ import annotations
 
 from functools import cached_property
+from typing import TYPE_CHECKING
+
+from msgspec.structs import replace
 
 from eco.core.model import DataSet, Holding, Id, Report
 from eco.core.view.rosters import Rosters
+
+if TYPE_CHECKING:
+    from collections.abc import Collection
 
 
 class Logs(Rosters):
@@ -57,23 +63,26 @@ class Logs(Rosters):
         logs = (each.committed for each in (self.disk, *self.kin) if each is not None)
         return max([self.surely_committed, *logs])
 
-    @property
-    def recalled(self) -> int:
-        """The same as my peers remember it of this outage: I may have come since."""
+    def recalled(self, remembered: Collection[DataSet]) -> int:
+        """The same as my peers remember it of this outage, or have told me: I may have come since."""
         of_kin = (r.ever_committed for r in self.kin if r.newest == self.generation)
-        return max([self.heard_of(self.generation, self._my_cluster), *of_kin])
+        return max([self.heard_of(self.generation, self._my_cluster, remembered), *of_kin])
 
     @cached_property
     def heard(self) -> tuple[DataSet, ...]:
         """What nodes have said that they hold, as my peers have heard it: I may have come since, or not reach them. A
-        peer may not see the quorum that ends it, nor have had the store that tells another cluster's data from ours."""
-        told = (s for r in self.reports.values() if not self.is_alien(r) for s in r.heard)
+        peer may not see the quorum that ends it, nor have had the store that tells another cluster's data from ours.
+
+        What a peer has from another is only for a person, who is no node: among agents it would go round for ever.
+        """
+        said = ((r.name, s) for r in self.reports.values() if not self.is_alien(r) for s in r.heard)
+        told = (replace(s, witness=name) for name, s in said if not (s.witness and self.o.me))
         return () if self.quorum_seen else tuple(s for s in told if not self.is_another(s.registry_id))
 
-    def heard_of(self, generation: int, cluster_id: Id) -> int:
+    def heard_of(self, generation: int, cluster_id: Id, remembered: Collection[DataSet] = ()) -> int:
         """The highest raft index that those call committed in this generation and cluster: a store that was rolled back
         gives a number twice. A peer needs no data to tell it."""
-        theirs = (s for s in self.heard if s.generation == generation and s.cluster_id == cluster_id)
+        theirs = (s for s in (*remembered, *self.heard) if s.generation == generation and s.cluster_id == cluster_id)
         return max((s.committed for s in theirs), default=0)
 
     def committed_by(self, report: Report) -> int:
