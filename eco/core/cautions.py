@@ -15,7 +15,7 @@ from eco.core.claims import ORIGINAL, copied
 from eco.core.decision import CHARTER, Cautions
 from eco.core.model import MEMBER, Data, DataSet, Holding, Running
 from eco.core.outsiders import telling
-from eco.core.situation import disowned
+from eco.core.situation import disowned, traced
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -43,7 +43,8 @@ def cautioned(view: View, memory: Memory, policy: Policy) -> Cautions:
         outdone=_outdone(view, told),
         outvoted=_outvoted(view, memory, policy),
         committed=_committed(view, memory),
-        set_back=not view.quorum_seen and (told.set_back or view.my_id in view.reverted),
+        set_back=_set_back(view, memory),
+        traced=_traced(view, told),
     )
 
 
@@ -85,7 +86,8 @@ def _held_by(view: View, names: set[str]) -> Iterator[DataSet]:
     for name in sorted(names & view.reports.keys()):
         r = view.reports[name]
         log = DataSet(name, MEMBER, r.generation, r.incarnation, r.last_term, r.last_index, "", r.registry_id)
-        log = log if r.forced else replace(log, committed=view.committed_by(r), cluster_id=r.cluster_id)
+        if not r.forced:
+            log = replace(log, committed=view.committed_by(r), cluster_id=r.cluster_id, member_id=r.member_id)
         has_log = r.last_index or r.holding is Holding.RUNNING  # an etcd without a quorum may be slow to say how long
         held = (log, *r.aside) if r.generation and has_log and not view.is_alien(r) else r.aside
         yield from (replace(s, volume=r.volume) for s in held)
@@ -146,6 +148,21 @@ def _committed(view: View, memory: Memory) -> tuple[int, int]:
     if view.quorum_seen:
         return 0, 0
     return (view.generation, forgetting.heard_committed(view, memory)) if view.generation else memory.cautions.committed
+
+
+def _set_back(view: View, memory: Memory) -> bool:
+    if view.quorum_seen:
+        return False
+    short = view.reverted | view.short_of(forgetting.ever_committed(view, memory))
+    return memory.cautions.set_back or view.my_id in short
+
+
+def _traced(view: View, told: Cautions) -> int:
+    """A store that looks empty takes nothing back."""
+    if view.quorum_seen or _is_moot(view):
+        return 0
+    read = view.disk is not None and view.registry is not None and view.registry.registry_id != ""
+    return traced(view) or (0 if read else told.traced)
 
 
 def _is_moot(view: View) -> bool:

@@ -102,13 +102,13 @@ def _most_lack(view: View, voters: tuple[Voter, ...], committed: int) -> bool:
 
 
 def _others_may_run(view: View, memory: Memory, voters: tuple[Voter, ...], committed: int) -> bool:
-    """Whether I am of a majority that lacks something, with those that have told so and fallen silent: they may run.
+    """Whether I am of a majority that lacks something, with those that have told so and tell no more: they may run.
     Beside an etcd that has everything their turn is mine, as it needs my vote."""
     if any(r.holding is Holding.RUNNING and r.last_index >= committed for r in _peers(view)):
         return False
-    logs = (s for s in memory.cautions.offered if (s.place, s.generation) == (MEMBER, view.generation))
-    told = {s.holder for s in logs if 0 < s.last_index < committed} - view.reports.keys()
-    silent = {v.member_id for v in voters if v.name in told and view.evidence(v) not in LOST}
+    logs = (s for s in memory.cautions.offered if s.generation == view.generation)
+    told = ({s.member_id for s in logs if 0 < s.last_index < committed} - view.logs.keys()) | _untold(view)
+    silent = {v.member_id for v in voters if v.member_id in told and view.evidence(v) not in LOST}
     short = view.short_of(committed) | silent
     return bool(silent) and view.my_id in short and sum(v.member_id in short for v in voters) >= majority(len(voters))
 
@@ -158,7 +158,7 @@ def _may_start(view: View, voters: tuple[Voter, ...], committed: int, *, early: 
 
 
 def _untold(view: View) -> set[Id]:
-    """Those whose etcd was running when their agent began, and has had no leader, on a disk that was set back."""
+    """Those whose etcd was running when their agent began, and has had no leader, on a log that lacked something."""
     return {r.member_id for r in view.kin if r.holding is Holding.RUNNING and not r.last_index and r.set_back}
 
 

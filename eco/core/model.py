@@ -473,9 +473,9 @@ class DataSet(Struct, frozen=True):
 
     `place` is `MEMBER` or the name of a directory below `eco/old/`. (`last_term`, `last_index`) is the
     log's last entry, by which Raft ranks logs. `registry_id` is that of one that was set aside, where its stamp tells.
-    Where it is remembered of a peer, `volume` is the one that its holder has told of, and `committed` the last raft
-    index that it has called so, of the cluster with this `cluster_id`; `witness` is the peer whose word that is, where
-    it is not the holder's own.
+
+    The rest is known only where it is remembered of a peer: the `volume` that its holder has told of; of a member's log
+    its ids, and the last raft index that it calls `committed`; the `witness` whose word it is, if not the holder's.
     """
 
     holder: str
@@ -489,6 +489,7 @@ class DataSet(Struct, frozen=True):
     volume: str = ""
     committed: int = 0
     cluster_id: Id = ""
+    member_id: Id = ""
     witness: str = ""
 
     @property
@@ -1008,7 +1009,7 @@ class Report(Struct, frozen=True):
     ever_committed: int = 0
     """The highest raft index of the newest generation that it has heard called committed in this outage."""
     set_back: bool = False
-    """Its disk was seen to be set back in this outage."""
+    """Its disk was seen to be set back in this outage, or its log to lack what was committed."""
     heard: tuple[DataSet, ...] = ()
     """What its peers have told it that they hold (`cautions.passed_on`): others may not reach them."""
     last_learners: tuple[Voter, ...] = ()

@@ -245,7 +245,7 @@ def dormant(view: View, memory: Memory, policy: Policy) -> str:
     if unusable(view, policy) or (not disk.stamped and view.registry is None):
         return ""
     given_up = newer(view, memory.cautions.offered) and not _outdated(view, memory)
-    if view.orders and (_traced(view) or given_up):
+    if view.orders and (traced(view) or given_up):
         return ""
     futile = process.failures >= policy.give_up_starts
     if disk.stamped and recovery.due(view, memory, policy) and (futile or outvoted(view, memory, policy)):
@@ -255,25 +255,33 @@ def dormant(view: View, memory: Memory, policy: Policy) -> str:
 
 def unstartable(view: View, memory: Memory, policy: Policy) -> str:
     """What good data waits for before etcd is started on it; "" for nothing."""
-    stored = _recalled(view, memory) or _traced(view) or _skipped(view) or _outdone_by_backup(view)
+    stored = _recalled(view, memory) or _traced(view, memory) or _skipped(view) or _outdone_by_backup(view)
     told = _forked(view) or stored or _outdated(view, memory) or _one_of_several(view, memory, policy)
     why = view.leap or told or setback.doubt(view) or outvoted(view, memory, policy) or copied(view, memory, policy)
     return why or gathering(view, memory, policy) or setback.unvouched(view, memory, policy)
 
 
-def _traced(view: View) -> str:
-    """The store has lost the charter of a generation that came after mine, and still tells of it (decision 58).
+def traced(view: View) -> int:
+    """The generation after mine whose charter the store has lost, and of which it still tells (decision 58); else 0.
 
     Beside charters only the sign of life is believed: a drill may have left the rest. Under an order all of it is, as
     the recovery will.
     """
     registry = view.registry
     if registry is None or not view.generation or view.quorum_seen:
-        return ""
+        return 0
     told = max(registry.alive.generation, registry.lived, 0 if registry.charters else registry.rostered)
     told = max(told, generation_told(view)) if registry.orders else told
-    if told <= view.newest:
-        return ""
+    return told if told > view.newest else 0
+
+
+def _traced(view: View, memory: Memory) -> str:
+    """What I wait for beside such traces, or where the store had them when it could last be read."""
+    if not (told := traced(view)):
+        had = memory.cautions.traced
+        return (
+            f"awaiting the records in the store ({FORGET}), which tell of generation {had}" if had > view.newest else ""
+        )
     traces = f"the store holds traces of generation {told}, and my data is of generation {view.generation}"
     goes_on = "eco recover --yes (twice, if need be) goes on from what is left, and asks before it gives my data up"
     keeps = "to keep mine, move alive.json and all that is filed under that number out of the store, and restart eco"

@@ -3740,6 +3740,27 @@ FOUND = (
         "tests/sim/test_sources_that_blink.py::test_a_young_image_does_not_take_the_turn_of_another_that_runs_and_falls_silent[False]",
     ),
     mutant(
+        "found: an image takes the turn of a silent one that it knows by id alone",
+        "eco/core/cautions.py",
+        "member_id=r.member_id",
+        "member_id=r.member_id if view.registry else ''",
+        "tests/sim/test_sources_that_blink.py::test_nor_without_store_and_provider[cut off]",
+    ),
+    mutant(
+        "found: an image takes the turn of one whose new agent cannot read its log",
+        "eco/core/cautions.py",
+        " | view.short_of(forgetting.ever_committed(view, memory))",
+        "",
+        "tests/sim/test_sources_that_blink.py::test_nor_without_store_and_provider[a new agent]",
+    ),
+    mutant(
+        "found: a store that blinks takes back the traces of a later generation",
+        "eco/core/cautions.py",
+        "0 if read else told.traced",
+        "0",
+        "tests/sim/test_sources_that_blink.py::test_the_traces_of_a_later_generation_are_not_taken_back_by_a_store_that_blinks[fails]",
+    ),
+    mutant(
         "found: eco recover does not hear from an empty node how far entries were committed",
         "eco/orders/prospect.py",
         "view.heard_of(r.newest, r.cluster_id)",

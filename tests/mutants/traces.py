@@ -639,7 +639,7 @@ TRACES = (
     mutant(
         "traces of a later generation: the old one starts",
         SITUATION,
-        " or _traced(view) or ",
+        " or _traced(view, memory) or ",
         " or ",
         f"{RESTORED}an_old_majority_does_not_start_beside_the_traces_of_a_later_generation",
     ),

@@ -35,8 +35,8 @@ from tests.sim.stories import (
 )
 from tests.sim.test_images_of_all_ages import forgotten_since
 from tests.sim.test_other_times import in_step, put_back
-from tests.sim.test_restored_stores import all_new_without_b, leaders, looked, recover, restore
-from tests.sim.test_reverts_and_more import off, on
+from tests.sim.test_restored_stores import all_new_without_b, leaders, looked, old_disks_come_back, recover, restore
+from tests.sim.test_reverts_and_more import off, on, restore_two_machines
 from tests.sim.test_set_back import OFTEN, images, power_cycled
 from tests.sim.test_who_had_come_how_far import serve, serves
 
@@ -150,6 +150,64 @@ def test_a_young_image_does_not_take_the_turn_of_another_that_runs_and_falls_sil
         await stage.until(serves, 30, "it serves")
 
     told("abc", story, snapshots_every=100 * OFTEN)
+
+
+@pytest.mark.parametrize("first_gets", ["a new agent", "cut off"])
+def test_nor_without_store_and_provider(first_gets: str) -> None:
+    """No record calls them set back, and nothing gives the voters of their logs names."""
+
+    async def story(stage: Stage) -> None:
+        await restore_two_machines(stage)
+        stage.machines["c"].set_paused(paused=True)
+        stage.store.down, stage.provider.down = "503", True
+        on(stage)
+        await stage.for_seconds(60)
+        (first,) = (machine for machine in stage.machines.values() if machine.process)
+
+        if first_gets == "a new agent":
+            first.kill_agent()
+            first.start_agent()
+        else:
+            isolate(stage, first.name)
+            await stage.for_seconds(30)
+            stage.network.heal()
+        await stage.for_seconds(2 * LONG)
+
+        assert not serves(stage)
+        stage.machines["c"].set_paused(paused=False)
+        await stage.until(serves, 30, "it serves")
+
+    told("abc", story, snapshots_every=OFTEN)
+
+
+@pytest.mark.parametrize("store", ["fails", "looks empty"])
+def test_the_traces_of_a_later_generation_are_not_taken_back_by_a_store_that_blinks(store: str) -> None:
+    async def story(stage: Stage) -> None:
+        await old_disks_come_back(stage)
+        traces = {key: data for key, data in stage.store.objects.items() if "charters/00000002" not in key}
+        restore(stage, traces)
+        on(stage, "bc")
+        await stage.for_seconds(30)
+
+        if store == "fails":
+            stage.store.down = "503"
+        else:
+            restore(stage, {})
+        off(stage, "b")
+        on(stage, "b")
+        await stage.for_seconds(LONG)
+
+        assert not any(machine.process for machine in stage.machines.values())
+        stage.store.recover()
+        restore(stage, {key: data for key, data in traces.items() if "00000002" not in key and "alive" not in key})
+        stage.judge.obeying = stage.judge.unrelated = True
+        for name in "bc":
+            stage.machines[name].kill_agent()
+            stage.machines[name].start_agent()
+        await stage.until(serves, WELL, "they go on, once a person has moved the traces away")
+        stage.judge.ledger.clear()
+
+    told("abc", story, loses=True)
 
 
 def test_a_plain_order_awaits_who_has_told_young_images_of_more_and_what_is_lost_with_it_is_said() -> None:
