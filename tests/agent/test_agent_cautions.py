@@ -26,7 +26,7 @@ TOLD = Cautions(
     stored="snapshots",
     has_data=True,
     last_learners=(Voter("d", "d1", (), volume="uuid=1"),),
-    offered=(DataSet("d", MEMBER, 3, "id", 2, 70),),
+    offered=(DataSet("d", MEMBER, 3, "id", 2, 70, committed=69, witness="b"),),
     elsewhere=("b",),
     orders={"nonce": True},
     unrecorded=True,
@@ -34,6 +34,7 @@ TOLD = Cautions(
     outdone="it is outdone",
     outvoted="it is outvoted",
     committed=(3, 70),
+    traced=4,
 )
 
 
