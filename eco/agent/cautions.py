@@ -64,7 +64,7 @@ class Keeper:
         self._disk, self._unread = o.disk.value.stamp.incarnation, inf
         told = memory.cautions
         news = {name: it for name, it in asdict(self._kept).items() if getattr(told, name) == getattr(NONE, name)}
-        heard = {s.holder for s in told.offered}
+        heard = {s.holder for s in told.offered if not s.witness}
         news["offered"] = (*told.offered, *(s for s in self._kept.offered if s.holder not in heard))
         return replace(memory, cautions=replace(told, **news))
 

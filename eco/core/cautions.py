@@ -35,7 +35,7 @@ def cautioned(view: View, memory: Memory, policy: Policy) -> Cautions:
         last_learners=_last_learners(view, told),
         offered=_offered(view, told),
         elsewhere=(view.elsewhere or told.elsewhere) if view.charter is None else (),
-        listed=told.listed if view.group is None or view.group.partial else tuple(view.listing),
+        listed=_listed(view, told),
         parted=apart.parted(view, memory),
         orders=_orders(view, told),
         unrecorded=view.registry is None and (_served(view) or told.unrecorded),
@@ -62,6 +62,15 @@ def _has_data(view: View, told: Cautions) -> bool:
     return seen or (told.has_data and view.charter is None)
 
 
+def _listed(view: View, told: Cautions) -> tuple[str, ...]:
+    """Before a birth the lists of my peers stand in for one that my provider cannot give."""
+    if view.group is not None and not view.group.partial:
+        return tuple(view.listing)
+    unborn = view.registry is not None and view.charter is None
+    theirs = (name for r in view.reports.values() if unborn for name in r.listed)
+    return tuple(dict.fromkeys((*told.listed, *theirs)))
+
+
 def _last_learners(view: View, told: Cautions) -> tuple[Voter, ...]:
     """Only its own agent tells a learner's volume, and may be silent at the last look. An etcd without a quorum adds
     who has come since that look, and takes nobody back."""
@@ -75,10 +84,10 @@ def _offered(view: View, told: Cautions) -> tuple[DataSet, ...]:
     """Who is silent, or may lack its volume, takes back nothing."""
     if view.quorum_seen:
         return ()
-    heard = telling(view, told.offered)
-    kept = (s for s in told.offered if s.holder not in heard and s.witness not in heard)
-    hearsay = (s for s in view.heard if s.holder not in heard and s.witness in heard)
-    return (*kept, *hearsay, *_held_by(view, heard))
+    tellers = telling(view, told.offered)
+    kept = (s for s in told.offered if s.holder not in tellers and s.witness not in tellers)
+    hearsay = (s for s in view.heard if s.holder not in tellers and s.witness in tellers)
+    return (*kept, *hearsay, *_held_by(view, tellers))
 
 
 def _held_by(view: View, names: set[str]) -> Iterator[DataSet]:
@@ -151,10 +160,11 @@ def _committed(view: View, memory: Memory) -> tuple[int, int]:
 
 
 def _set_back(view: View, memory: Memory) -> bool:
+    """A log that can be read speaks for itself."""
     if view.quorum_seen:
         return False
     short = view.reverted | view.short_of(forgetting.ever_committed(view, memory))
-    return memory.cautions.set_back or view.my_id in short
+    return view.my_id in short if view.my_id in view.logs else memory.cautions.set_back
 
 
 def _traced(view: View, told: Cautions) -> int:

@@ -68,7 +68,8 @@ class Cautions(Struct, frozen=True):
     elsewhere: tuple[str, ...] = ()
     """The peers that were last seen to keep this cluster's records in another store, while mine has no charter."""
     listed: tuple[str, ...] = ()
-    """The instances, leaving ones too, when the provider last knew all that it could."""
+    """The instances, leaving ones too, when the provider last knew all that it could; and whom peers have listed
+    since, beside a store without a charter."""
     parted: tuple[str, ...] = ()
     """The peers that were last seen to look at another copy of the store."""
     orders: dict[str, bool] = field(default_factory=dict)

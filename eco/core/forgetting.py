@@ -103,8 +103,9 @@ def _most_lack(view: View, voters: tuple[Voter, ...], committed: int) -> bool:
 
 def _others_may_run(view: View, memory: Memory, voters: tuple[Voter, ...], committed: int) -> bool:
     """Whether I am of a majority that lacks something, with those that have told so and tell no more: they may run.
-    Beside an etcd that has everything their turn is mine, as it needs my vote."""
-    if any(r.holding is Holding.RUNNING and r.last_index >= committed for r in _peers(view)):
+    Beside a voter that runs, and is not known to lack anything, their turn is mine: it needs my vote."""
+    runs = {r.member_id for r in view.kin if r.holding is Holding.RUNNING} - view.short_of(committed) - _untold(view)
+    if any(v.member_id in runs for v in voters):
         return False
     logs = (s for s in memory.cautions.offered if s.generation == view.generation)
     told = ({s.member_id for s in logs if 0 < s.last_index < committed} - view.logs.keys()) | _untold(view)

@@ -228,7 +228,7 @@ def claim(view: View, memory: Memory, policy: Policy) -> Step:
     if turn != view.o.me:
         but = f"; {hindered}" if (hindered := unready(view, turn)) else ""
         return Hold(f"{why}; {turn} founds generation {view.next_number} from {described(source)}{but}")
-    step = make_ready(view, source, why, bump=not complete(view, memory) or isinstance(source, Snapshot))
+    step = make_ready(view, memory, source, why, bump=not complete(view, memory) or isinstance(source, Snapshot))
     return _borrowing(view, step, memory, policy) if isinstance(step, Restore) else step
 
 
@@ -261,7 +261,7 @@ def ahead(view: View, memory: Memory, policy: Policy) -> Step | None:
     source = best(view)
     if not isinstance(source, Snapshot) or _turn(view, source) != view.o.me:
         return None
-    step = make_ready(view, source, why, bump=True)
+    step = make_ready(view, memory, source, why, bump=True)
     return None if isinstance(step, Found) else step
 
 
@@ -285,7 +285,7 @@ def revival(view: View, memory: Memory, policy: Policy) -> Step | None:
     turn = _turn(view, source)
     if turn != me:
         return Hold(f"{turn} founds the cluster from {described(source)}")
-    return make_ready(view, source, "every node is empty, and the store holds an earlier cluster", bump=True)
+    return make_ready(view, memory, source, "every node is empty, and the store holds an earlier cluster", bump=True)
 
 
 def _turn(view: View, source: DataSet | Snapshot) -> str:
@@ -317,12 +317,12 @@ def _is_free(view: View, report: Report) -> bool:
     return report.holding not in {Holding.HOLDING, Holding.RUNNING} or view.binds(report.frozen, report.generation)
 
 
-def make_ready(view: View, source: DataSet | Snapshot, why: str, *, bump: bool) -> Step:
+def make_ready(view: View, memory: Memory, source: DataSet | Snapshot, why: str, *, bump: bool) -> Step:
     """Restore beside my data; once that is whole, found."""
     disk, number, work = view.disk, view.next_number, view.o.work
     side, restored = (disk.stamp.side, disk.restored) if disk else (None, None)
     if side is not None and restored is not None and _fits(view, side, restored, source) and (side.bump or not bump):
-        return _founding(view, side, restored, source, why)
+        return replace(_founding(view, side, restored, source, why), loss=loss(view, memory, side, restored, source))
     if work.busy and work.number == number and work.source == reference(source):
         return Hold(f"making generation {number} ready from {described(source)}: {work.stage} {work.fraction:.0%}")
     if work.failed and work.number == number and work.not_before > view.o.now:
@@ -357,7 +357,7 @@ def _founding(view: View, side: Side, restored: Restored, source: DataSet | Snap
     )
     because = f"{why}; to be founded from {described(source)}"
     knew = view.knowledge((source.generation, restored.index))
-    return Found(side.number, (me,), because, restored=True, loss=loss(view, side, restored, source), knew=knew)
+    return Found(side.number, (me,), because, restored=True, knew=knew)
 
 
 def at_most(seconds: float) -> str:
@@ -365,7 +365,7 @@ def at_most(seconds: float) -> str:
     return f": up to {seconds:.0f} s of them, or more if it served on without its agents or the store"
 
 
-def loss(view: View, side: Side, restored: Restored, source: DataSet | Snapshot) -> Loss | None:
+def loss(view: View, memory: Memory, side: Side, restored: Restored, source: DataSet | Snapshot) -> Loss | None:
     """What may be missing of what was acknowledged; None when it is proven that nothing is."""
     if not side.bump and not restored.dropped:
         return None
@@ -378,7 +378,7 @@ def loss(view: View, side: Side, restored: Restored, source: DataSet | Snapshot)
     seconds = age(view, source) if isinstance(source, Snapshot) else None
     unsure = _unsure(view, restored, source)
     says = risk(restored.revision, restored.index, seconds, unsure)
-    remarks = "".join(f"; {clause}" for clause in _remarks(view, restored, source))
+    remarks = "".join(f"; {clause}" for clause in _remarks(view, memory, restored, source))
     if isinstance(source, Snapshot) and not until and is_last_word(view, source):
         says = _on_condition(says, likely=not source.voters and not remarks)
     says += remarks
@@ -404,9 +404,9 @@ def _on_condition(says: str, *, likely: bool) -> str:
     return f"{says}; after a crash, expect a loss; there is none only if {_ORDERLY}, {proof}"
 
 
-def _remarks(view: View, restored: Restored, source: DataSet | Snapshot) -> Iterator[str]:
+def _remarks(view: View, memory: Memory, restored: Restored, source: DataSet | Snapshot) -> Iterator[str]:
     """What else a person has to know of a loss, a clause each."""
-    yield from _besides(view, source)
+    yield from _besides(view, memory, source)
     if undone := _undone(view, restored, source):
         without = f"what generation {undone.number} went without, as it began from {undone.source}"
         yield f"{without}, is back up to that revision"
@@ -419,14 +419,14 @@ def _remarks(view: View, restored: Restored, source: DataSet | Snapshot) -> Iter
         yield f"passed over, as they cannot be restored from: {', '.join(passed)}"
 
 
-def _besides(view: View, source: DataSet | Snapshot) -> Iterator[str]:
+def _besides(view: View, memory: Memory, source: DataSet | Snapshot) -> Iterator[str]:
     """What is lost of other histories than the source's, whatever its revisions were."""
     if is_forced(view, source):
         yield "so may earlier ones, which the others took before this data was forced, or since"
     if other := fork(view, source):
         yield f"so is {other.lacked}"
-    if vanished(view) > source.generation:
-        yield f"so is all that generation {vanished(view)} has written, of which nothing is left"
+    if (later := vanished(view, memory)) > source.generation:
+        yield f"so is all that generation {later} has written, of which nothing is left"
     if since := since_birth(view, source):
         yield f"so is {since}"
 

@@ -244,8 +244,8 @@ def dormant(view: View, memory: Memory, policy: Policy) -> str:
         return ""
     if unusable(view, policy) or (not disk.stamped and view.registry is None):
         return ""
-    given_up = newer(view, memory.cautions.offered) and not _outdated(view, memory)
-    if view.orders and (traced(view) or given_up):
+    given_up = bool(newer(view, memory)) and not _outdated(view, memory)
+    if view.orders and (_traced(view, memory) or given_up):
         return ""
     futile = process.failures >= policy.give_up_starts
     if disk.stamped and recovery.due(view, memory, policy) and (futile or outvoted(view, memory, policy)):
@@ -277,15 +277,16 @@ def traced(view: View) -> int:
 
 def _traced(view: View, memory: Memory) -> str:
     """What I wait for beside such traces, or where the store had them when it could last be read."""
-    if not (told := traced(view)):
-        had = memory.cautions.traced
-        return (
-            f"awaiting the records in the store ({FORGET}), which tell of generation {had}" if had > view.newest else ""
-        )
+    told, had = traced(view), memory.cautions.traced
+    if not told and had > view.newest:
+        return f"awaiting the records in the store ({FORGET}), which tell of generation {had}"
+    if not told:
+        return ""
     traces = f"the store holds traces of generation {told}, and my data is of generation {view.generation}"
     goes_on = "eco recover --yes (twice, if need be) goes on from what is left, and asks before it gives my data up"
     keeps = "to keep mine, move alive.json and all that is filed under that number out of the store, and restart eco"
-    return f"{traces}: awaiting its charter, or a member of it; if none is left, {goes_on}; {keeps}"
+    bare = f"; where that empties the store, {UNLEARN}" if view.registry and not view.registry.registry_id else ""
+    return f"{traces}: awaiting its charter, or a member of it; if none is left, {goes_on}; {keeps}{bare}"
 
 
 def _skipped(view: View) -> str:
@@ -359,7 +360,7 @@ def _outdated(view: View, memory: Memory) -> str:
     """A node has told of a newer generation, and is silent or may lack its volume, while the store fails or has lost
     that charter."""
     told = told_of(view, memory.cautions.offered)
-    for s in newer(view, memory.cautions.offered):
+    for s in newer(view, memory):
         listed_ = view.group is None or view.presence(s.holder) is Presence.PRESENT
         given_up = s.holder in view.named_lost or (view.orders != () and not listed_)
         if s.holder not in telling(view, told) and not given_up:

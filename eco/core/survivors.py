@@ -29,7 +29,7 @@ from eco.core.sight import Known, Unknown
 from eco.core.view import LOST, View
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Mapping
+    from collections.abc import Mapping
 
     from eco.core.decision import Memory
     from eco.core.model import Disk, Id, Order, RegistryView, Voter, Work
@@ -93,16 +93,16 @@ def lossless(view: View) -> bool:
     return bool(sets) and proven and not _forgotten(view)
 
 
-def vanished(view: View, remembered: Collection[DataSet] = ()) -> int:
+def vanished(view: View, memory: Memory) -> int:
     """The newest generation that the store has traces of, or that a node has told of before, where no charter and no
     disk tells of it; else 0. Beside the sign of life of the one before, traces are a drill's."""
     told, beaten = generation_told(view), view.registry.alive.generation if view.registry is not None else 0
-    return max([told if told > view.newest != beaten else 0, *(s.generation for s in newer(view, remembered))])
+    return max([told if told > view.newest != beaten else 0, *(s.generation for s in newer(view, memory))])
 
 
-def newer(view: View, remembered: Collection[DataSet]) -> list[DataSet]:
+def newer(view: View, memory: Memory) -> list[DataSet]:
     """What nodes have told of a later generation of this cluster than any that is known, as I or a peer remember."""
-    ours = (s for s in (*remembered, *view.heard) if s.registry_id == view.my_registry != "")
+    ours = (s for s in (*memory.cautions.offered, *view.heard) if s.registry_id == view.my_registry != "")
     return [s for s in ours if s.generation > view.newest > 0]
 
 
@@ -120,9 +120,8 @@ def complete(view: View, memory: Memory) -> bool:
     """Whether the frozen logs prove that nothing is missing, and nobody has called more committed than they reach."""
     generation, index = memory.cautions.committed
     reach = max((s.last_index for s in data_sets(view) if s.generation == generation), default=0)
-    told = memory.cautions.offered
-    reached = generation != view.newest or max(index, view.recalled(told)) <= reach
-    return lossless(view) and reached and not vanished(view, told)
+    reached = generation != view.newest or max(index, view.recalled(memory.cautions.offered)) <= reach
+    return lossless(view) and reached and not vanished(view, memory)
 
 
 def needs_snapshots(view: View, memory: Memory) -> bool:

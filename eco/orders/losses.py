@@ -46,7 +46,7 @@ def loss(view: View, source: DataSet | Snapshot | None, memory: Memory) -> str:
         return ""
     if since := survivors.since_birth(view, source):
         return f"{since} would be lost: this data is from before, and may lack writes of its own time, too"
-    if later := survivors.vanished(view):
+    if later := survivors.vanished(view, memory):
         return f"all that generation {later} has written would be lost: nothing is left of it"
     if survivors.is_forced(view, source):
         theirs = f"all that the others took and the forced data of {source.holder} lacks"

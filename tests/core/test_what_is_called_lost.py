@@ -25,7 +25,7 @@ ARCHIVE = ArchiveView((LAST,))
 def said(source: Snapshot = LAST, archive: ArchiveView = ARCHIVE, alive: Beat = BEAT, **other: Any) -> str:
     side, restored = made_ready(3, source.key, Origin.SNAPSHOT)
     view = View(scene(bare(), {}, archive=Known(archive), alive=alive, **other))
-    lost = loss(view, side, restored, source)
+    lost = loss(view, Memory(), side, restored, source)
     assert lost is not None
     return lost.says
 

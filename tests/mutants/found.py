@@ -15,9 +15,8 @@ BIRTHS = "tests/sim/test_traces_of_births.py::test_"
 ABROAD = "tests/sim/test_another_clusters_store.py::test_"
 MISTAKES = "tests/sim/test_human_mistakes.py::test_"
 UNRECORDED = "tests/sim/test_members_off_the_record.py::test_"
-GIVES_UP = (
-    "tests/sim/test_sources_that_blink.py::test_an_order_that_gives_up_a_newer_generation_says_so_and_starts_no_image"
-)
+BLINK = "tests/sim/test_sources_that_blink.py::test_"
+GIVES_UP = f"{BLINK}an_order_that_gives_up_a_newer_generation_says_so_and_starts_no_image"
 
 NEVER_SERVED = (
     Edit("eco/core/seeding.py", "quorate = len(begun) >= majority(len(charter.founders))", "quorate = False"),
@@ -692,7 +691,9 @@ FOUND = (
         (
             Edit("eco/core/survivors.py", " or report.shortened else", " else"),
             Edit(
-                "eco/core/survivors.py", "generation != view.newest or max(index, view.recalled(told)) <= reach", "True"
+                "eco/core/survivors.py",
+                "generation != view.newest or max(index, view.recalled(memory.cautions.offered)) <= reach",
+                "True",
             ),
         ),
         (
@@ -856,7 +857,7 @@ FOUND = (
     mutant(
         "found: young images prove that nothing is missing",
         "eco/core/survivors.py",
-        "generation != view.newest or max(index, view.recalled(told)) <= reach",
+        "generation != view.newest or max(index, view.recalled(memory.cautions.offered)) <= reach",
         "True",
         "tests/sim/test_sources_that_blink.py::test_a_plain_order_awaits_who_has_told_young_images_of_more_and_what_is_lost_with_it_is_said",
     ),
@@ -3496,8 +3497,8 @@ FOUND = (
     mutant(
         "found: a partial list takes back who was listed",
         "eco/core/cautions.py",
-        "told.listed if view.group is None or view.group.partial else ",
-        "",
+        "(*told.listed, *theirs)",
+        "theirs",
         "tests/sim/test_partial_lists.py::test_who_was_listed_is_still_awaited[nothing]",
     ),
     mutant(
@@ -3667,26 +3668,26 @@ FOUND = (
         "eco/core/forgetting.py",
         ", view.recalled(memory.cautions.offered))",
         ", 0)",
-        "tests/sim/test_sources_that_blink.py::test_young_images_that_have_only_a_peers_word_for_more_await_who_has_it[True-an image]",
+        f"{BLINK}young_images_that_have_only_a_peers_word_for_more_await_who_has_it[True-an image]",
     ),
     mutant(
         "found: young images tell of no loss although a peer has heard more called committed",
         "eco/core/survivors.py",
-        "max(index, view.recalled(told))",
+        "max(index, view.recalled(memory.cautions.offered))",
         "index",
-        "tests/sim/test_sources_that_blink.py::test_young_images_that_have_only_a_peers_word_for_more_await_who_has_it[False-an image]",
+        f"{BLINK}young_images_that_have_only_a_peers_word_for_more_await_who_has_it[False-an image]",
     ),
     mutant(
         "found: an empty node keeps to itself how far entries were committed",
         "eco/core/cautions.py",
         "committed=view.committed_by(r)",
         "committed=0",
-        "tests/sim/test_sources_that_blink.py::test_young_images_that_have_only_a_peers_word_for_more_await_who_has_it[True-empty]",
+        f"{BLINK}young_images_that_have_only_a_peers_word_for_more_await_who_has_it[True-empty]",
     ),
     mutant(
         "found: a generation that a peer has told of is given up without a word",
         "eco/core/survivors.py",
-        "for s in newer(view, remembered)",
+        "for s in newer(view, memory)",
         "for s in ()",
         f"{GIVES_UP}[called lost]",
     ),
@@ -3714,9 +3715,9 @@ FOUND = (
     mutant(
         "found: eco recover does not hear what agents have from a silent peer",
         "eco/core/view/logs.py",
-        "s.witness and self.o.me",
-        "s.witness",
-        "tests/sim/test_sources_that_blink.py::test_young_images_that_have_only_a_peers_word_for_more_await_who_has_it[False-silent since]",
+        "is_person or ",
+        "",
+        f"{BLINK}young_images_that_have_only_a_peers_word_for_more_await_who_has_it[False-silent since]",
     ),
     mutant(
         "found: a young image takes the turn of one that runs and is silent",
@@ -3735,8 +3736,8 @@ FOUND = (
     mutant(
         "found: a young image keeps its vote from an etcd that has everything",
         "eco/core/forgetting.py",
-        "r.holding is Holding.RUNNING and r.last_index >= committed for",
-        "False for",
+        "v.member_id in runs for v in voters",
+        "()",
         "tests/sim/test_sources_that_blink.py::test_a_young_image_does_not_take_the_turn_of_another_that_runs_and_falls_silent[False]",
     ),
     mutant(
@@ -3744,14 +3745,14 @@ FOUND = (
         "eco/core/cautions.py",
         "member_id=r.member_id",
         "member_id=r.member_id if view.registry else ''",
-        "tests/sim/test_sources_that_blink.py::test_nor_without_store_and_provider[cut off]",
+        f"{BLINK}nor_without_store_and_provider[cut off]",
     ),
     mutant(
         "found: an image takes the turn of one whose new agent cannot read its log",
         "eco/core/cautions.py",
         " | view.short_of(forgetting.ever_committed(view, memory))",
         "",
-        "tests/sim/test_sources_that_blink.py::test_nor_without_store_and_provider[a new agent]",
+        f"{BLINK}nor_without_store_and_provider[a new agent]",
     ),
     mutant(
         "found: a store that blinks takes back the traces of a later generation",
@@ -3761,18 +3762,39 @@ FOUND = (
         "tests/sim/test_sources_that_blink.py::test_the_traces_of_a_later_generation_are_not_taken_back_by_a_store_that_blinks[fails]",
     ),
     mutant(
+        "found: a learner that runs gives an image the turn of a silent one",
+        "eco/core/forgetting.py",
+        "v.member_id in runs for v in voters",
+        "runs",
+        "tests/sim/test_sources_that_blink.py::test_nor_beside_a_learner_that_runs_and_has_everything",
+    ),
+    mutant(
+        "found: a follower that has lagged says so for ever",
+        "eco/core/cautions.py",
+        " if view.my_id in view.logs else ",
+        " or ",
+        "tests/sim/test_stale_words.py::test_a_follower_that_has_caught_up_without_its_agent_does_not_say_that_it_lacks_something",
+    ),
+    mutant(
+        "found: a peer that loses its list takes back whom it has listed",
+        "eco/core/cautions.py",
+        "if unborn for",
+        "if False for",
+        "tests/sim/test_partial_lists.py::test_also_when_that_peer_loses_its_own_list",
+    ),
+    mutant(
         "found: eco recover does not hear from an empty node how far entries were committed",
         "eco/orders/prospect.py",
         "view.heard_of(r.newest, r.cluster_id)",
         "0",
-        "tests/sim/test_sources_that_blink.py::test_young_images_that_have_only_a_peers_word_for_more_await_who_has_it[False-empty]",
+        f"{BLINK}young_images_that_have_only_a_peers_word_for_more_await_who_has_it[False-empty]",
     ),
     mutant(
         "found: eco recover promises that an image whose etcd runs has everything",
         "eco/orders/prospect.py",
         "index if term and index < committed else FAR",
         "FAR",
-        "tests/sim/test_sources_that_blink.py::test_young_images_that_have_only_a_peers_word_for_more_await_who_has_it[False-an image]",
+        f"{BLINK}young_images_that_have_only_a_peers_word_for_more_await_who_has_it[False-an image]",
     ),
     mutant(
         "found: a volume is awaited where it was for a while, although it is back in its place",

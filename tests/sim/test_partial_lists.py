@@ -106,6 +106,20 @@ def test_whom_a_peer_lists_is_awaited(left: str) -> None:
     told("abcde", story, loses=True)
 
 
+def test_also_when_that_peer_loses_its_own_list() -> None:
+    async def story(stage: Stage) -> None:
+        await forgotten(stage, "abc", "nothing")
+        without_api(stage, "a", lists="abc")
+        on(stage, "abc")
+        await stage.for_seconds(30)
+
+        stage.provider.down = True
+
+        await held_back(stage, "d and e may hold data")
+
+    told("abcde", story, loses=True)
+
+
 def test_no_snapshot_is_restored_beside_data_that_was_sighted() -> None:
     async def story(stage: Stage) -> None:
         await forgotten(stage, "a", "snapshots")

@@ -180,6 +180,38 @@ def test_nor_without_store_and_provider(first_gets: str) -> None:
     told("abc", story, snapshots_every=OFTEN)
 
 
+def test_nor_beside_a_learner_that_runs_and_has_everything() -> None:
+    """Nobody can elect that one."""
+
+    async def story(stage: Stage) -> None:
+        await stage.for_seconds(15)
+        stage.store.down = "503"
+        before = await power_cycled(stage)
+        stage.store.recover()
+        await lasting_learner(stage, on_record=False)
+        await stage.for_seconds(25)
+        stage.machines["c"].set_paused(paused=True)
+        await stage.until(in_step("cd"), WELL, "in step", every=INSTANT)
+        off(stage)
+        put_back(stage, before, "ab")
+        on(stage, "cd")
+        await stage.for_seconds(30)
+        on(stage, "ab")
+        await stage.for_seconds(60)
+        (first,) = (name for name in "ab" if stage.machines[name].process)
+
+        isolate(stage, first)
+        await stage.for_seconds(30)
+        stage.network.heal()
+        await stage.for_seconds(60)
+
+        assert not serves(stage)
+        stage.machines["c"].set_paused(paused=False)
+        await stage.until(serves, WELL, "it serves")
+
+    told("abc", story, snapshots_every=100 * OFTEN)
+
+
 @pytest.mark.parametrize("store", ["fails", "looks empty"])
 def test_the_traces_of_a_later_generation_are_not_taken_back_by_a_store_that_blinks(store: str) -> None:
     async def story(stage: Stage) -> None:
@@ -658,6 +690,23 @@ def test_an_order_that_gives_up_a_newer_generation_says_so_and_starts_no_image(h
         assert loss is not None
         assert newer in loss.says
         await stage.until(serve("ab"), WELL, "they go on")
+
+    told("abc", story, loses=True)
+
+
+def test_so_does_a_founder_that_alone_remembers_that_generation() -> None:
+    async def story(stage: Stage) -> None:
+        await told_of_a_newer_generation(stage, "is an old copy")
+        destroy(stage, "bc")
+        await stage.for_seconds(30)
+
+        stage.judge.obeying = True
+        await recover(stage, "a")
+        await stage.until(founded(2), WELL, "recovered")
+
+        loss = stage.judge.charters[2].loss
+        assert loss is not None
+        assert "all that generation 2 has written" in loss.says
 
     told("abc", story, loses=True)
 

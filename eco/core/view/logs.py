@@ -76,7 +76,8 @@ class Logs(Rosters):
         What a peer has from another is only for a person, who is no node: among agents it would go round for ever.
         """
         said = ((r.name, s) for r in self.reports.values() if not self.is_alien(r) for s in r.heard)
-        told = (replace(s, witness=name) for name, s in said if not (s.witness and self.o.me))
+        is_person = self.o.me == ""
+        told = (replace(s, witness=name) for name, s in said if is_person or not s.witness)
         return () if self.quorum_seen else tuple(s for s in told if not self.is_another(s.registry_id))
 
     def heard_of(self, generation: int, cluster_id: Id, remembered: Collection[DataSet] = ()) -> int:
