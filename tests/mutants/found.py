@@ -3783,6 +3783,13 @@ FOUND = (
         "tests/sim/test_partial_lists.py::test_also_when_that_peer_loses_its_own_list",
     ),
     mutant(
+        "found: a copy whose provider fails tells of the volume of its original",
+        "eco/core/view/instances.py",
+        "if self.disk.stamp.name == self.o.me else",
+        "if True else",
+        "tests/sim/test_data_on_a_share.py::test_nor_by_an_older_copy_of_a_local_disk_on_a_machine_of_the_same_image",
+    ),
+    mutant(
         "found: eco recover does not hear from an empty node how far entries were committed",
         "eco/orders/prospect.py",
         "view.heard_of(r.newest, r.cluster_id)",

@@ -223,7 +223,7 @@ def test_what_it_has_told_is_not_taken_back_by_an_empty_mount_point(*, returns: 
 
 
 def test_nor_by_an_older_copy_of_a_local_disk_on_a_machine_of_the_same_image() -> None:
-    """Their file systems have one UUID, on the same device."""
+    """Their file systems have one UUID, on the same device. The provider of the copy's node fails."""
 
     async def story(stage: Stage) -> None:
         disk = Volume("uuid=1,device=sdb,path=/,machine=d")
@@ -235,6 +235,8 @@ def test_nor_by_an_older_copy_of_a_local_disk_on_a_machine_of_the_same_image() -
         copy.cautions = None, NONE
         stage.store.readers.clear()
         stage.add("o", copy).start_agent()
+        stage.later(30.0, lambda: stage.provider.cut.add("o"))
+        stage.later(60.0, stage.provider.heal)
 
         await awaited_while_its_volume_is_late(stage, stage.machines["d"], returns=True)
 

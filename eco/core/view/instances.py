@@ -98,10 +98,11 @@ class Instances(Facts):
     def my_volume(self) -> str:
         """The volume identity of my data directory: the provider's word and the filesystem's, for what is attached need
         not be mounted, nor where my configuration points. While the provider is silent, what my stamp says stands;
-        but not where the data has come from a share, or onto one: a copy has that stamp, too."""
+        but not where it is another node's, or the data has come from a share, or onto one: a copy has that stamp, too.
+        """
         if self.disk is None:
             return self.group.volume if self.group else ""
-        stamped = self.disk.stamp.volume
+        stamped = self.disk.stamp.volume if self.disk.stamp.name == self.o.me else ""
         if (self.group is None or self.group.partial) and stamped and not _is_a_copy(stamped, _place(self.disk.volume)):
             return stamped
         told = self.group.volume if self.group else ""
