@@ -812,12 +812,13 @@ FOUND = (
         "",
         "tests/sim/test_members_off_the_record.py::test_a_learner_that_has_told_of_the_best_log_is_awaited_until_given_up",
     ),
-    mutant(
+    Mutant(
         "found: who falls silent takes back what was committed",
-        "eco/core/forgetting.py",
-        "index if generation == view.generation else 0",
-        "0",
-        "tests/sim/test_images_of_all_ages.py::test_young_images_await_who_has_told_them_of_more_and_falls_silent",
+        (
+            Edit("eco/core/forgetting.py", "index if generation == view.generation else 0", "0"),
+            Edit("eco/core/cautions.py", "committed=view.committed_by(r)", "committed=0"),
+        ),
+        ("tests/sim/test_images_of_all_ages.py::test_young_images_await_who_has_told_them_of_more_and_falls_silent",),
     ),
     mutant(
         "found: an agent that begins anew forgets what it was told",
@@ -889,12 +890,13 @@ FOUND = (
         "listed_ = ",
         "tests/sim/test_sources_that_blink.py::test_a_provider_that_fails_makes_no_plain_order_give_up_who_told_of_a_newer_generation",
     ),
-    mutant(
+    Mutant(
         "found: images that hear too few both start",
-        "eco/core/forgetting.py",
-        " or early or apart]",
-        " or early]",
-        "tests/sim/test_sources_that_blink.py::test_images_that_cannot_hear_each_other_do_not_both_start",
+        (
+            Edit("eco/core/forgetting.py", " or early or apart]", " or early]"),
+            Edit("eco/core/forgetting.py", "return bool(silent) and", "return False and"),
+        ),
+        ("tests/sim/test_sources_that_blink.py::test_images_that_cannot_hear_each_other_do_not_both_start",),
     ),
     mutant(
         "found: images pass over a learner that has more and not all",
@@ -3501,12 +3503,13 @@ FOUND = (
         "theirs",
         "tests/sim/test_partial_lists.py::test_who_was_listed_is_still_awaited[nothing]",
     ),
-    mutant(
+    Mutant(
         "found: a partial list counts for more than a peer's",
-        "eco/core/seeding.py",
-        "for name in report.listed",
-        "for name in ()",
-        "tests/sim/test_partial_lists.py::test_whom_a_peer_lists_is_awaited[nothing]",
+        (
+            Edit("eco/core/seeding.py", "for name in report.listed", "for name in ()"),
+            Edit("eco/core/cautions.py", "if unborn for", "if False for"),
+        ),
+        ("tests/sim/test_partial_lists.py::test_whom_a_peer_lists_is_awaited[nothing]",),
     ),
     mutant(
         "found: a partial list counts for more than a sighting",
@@ -3656,12 +3659,13 @@ FOUND = (
         "tests/sim/test_data_on_a_share.py::test_what_it_has_told_is_not_taken_back_by_an_empty_mount_point[mounted]",
         "tests/sim/test_sources_that_blink.py::test_so_they_do_when_no_record_of_the_old_copy_expects_that_peer_on_a_volume",
     ),
-    mutant(
+    Mutant(
         "found: images start although a peer has heard of a learner that has more",
-        "eco/core/forgetting.py",
-        "told_of(view, memory.cautions.offered)",
-        "memory.cautions.offered",
-        "tests/sim/test_sources_that_blink.py::test_so_do_those_that_have_only_a_peers_word_for_it",
+        (
+            Edit("eco/core/forgetting.py", "told_of(view, memory.cautions.offered)", "memory.cautions.offered"),
+            Edit("eco/core/cautions.py", "*kept, *hearsay, ", "*kept, "),
+        ),
+        ("tests/sim/test_sources_that_blink.py::test_so_do_those_that_have_only_a_peers_word_for_it",),
     ),
     mutant(
         "found: young images start although a peer has heard more called committed",
@@ -3812,9 +3816,9 @@ FOUND = (
     ),
     mutant(
         "found: images start although a peer has heard of a newer generation",
-        "eco/core/situation.py",
-        "told_of(view, memory.cautions.offered)",
-        "memory.cautions.offered",
+        "eco/core/view/logs.py",
+        "for s in r.heard",
+        "for s in ()",
         "tests/sim/test_sources_that_blink.py::test_so_do_images_that_have_only_a_peers_word_for_the_newer_generation[fails]",
     ),
     mutant(
