@@ -161,7 +161,7 @@ def test_no_order_founds_beside_voters_that_serve_and_are_listed_under_other_nam
 
     refused = recover(a, "--lost", "y", "--lost", "z", "--yes", "--no-follow")
 
-    assert "etcd answers on b and c" in " ".join(refused.stderr.split())
+    assert "etcd listens on b and c" in " ".join(refused.stderr.split())
     a.stop()
     relist(trio, "a")
     a.extra = {**a.extra, "asg": {"name": "a"}}

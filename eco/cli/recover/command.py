@@ -165,7 +165,7 @@ def _cautions(o: Observation, seen: Prospect, request: RecoverRequest | None, co
         yield f"{listed(parted)} do not all have the same copy of the store: {twice}; give all nodes one store first"
     if not seen.serving and (deaf := _deaf(view)):
         why = f"{deaf[0]}: {view.reports[deaf[0]].unanswered}"
-        unseen = "it may hang, or serve others with another certificate: read the alarms of `eco status` first"
+        unseen = "it may serve others, whose certificates it takes, or hang: read the alarms of `eco status` first"
         yield f"etcd runs on {listed(deaf)}, and does not answer its own agent ({why}): {unseen}"
     if not seen.serving and (back := wishes.returned(view)):
         unseen = "an agent that cannot reach that data goes on without it, whatever is shown here"
