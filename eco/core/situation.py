@@ -244,13 +244,17 @@ def dormant(view: View, memory: Memory, policy: Policy) -> str:
         return ""
     if unusable(view, policy) or (not disk.stamped and view.registry is None):
         return ""
-    given_up = bool(newer(view, memory)) and not _outdated(view, memory)
-    if view.orders and (_traced(view, memory) or given_up):
+    if view.orders and (_traced(view, memory) or _newer_given_up(view, memory)):
         return ""
     futile = process.failures >= policy.give_up_starts
     if disk.stamped and recovery.due(view, memory, policy) and (futile or outvoted(view, memory, policy)):
         return ""
     return "my data is of the newest known generation, and etcd does not run"
+
+
+def _newer_given_up(view: View, memory: Memory) -> bool:
+    """Whether a newer generation was told of, and none of its holders is awaited any more."""
+    return bool(newer(view, memory)) and not _outdated(view, memory)
 
 
 def unstartable(view: View, memory: Memory, policy: Policy) -> str:

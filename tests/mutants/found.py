@@ -3698,7 +3698,7 @@ FOUND = (
     mutant(
         "found: images are started under the order that gives up a newer generation",
         "eco/core/situation.py",
-        " or given_up)",
+        " or _newer_given_up(view, memory))",
         ")",
         f"{GIVES_UP}[terminated]",
     ),
