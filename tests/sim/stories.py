@@ -10,6 +10,7 @@ from eco.core.model import Order
 from eco.core.policy import Policy
 from eco.sim.disk import Volume
 from eco.sim.stage import Stage, healthy
+from eco.sim.trace import Violation
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Coroutine, Iterable
@@ -58,7 +59,8 @@ def told(  # noqa: PLR0913 - each has a default
 def played(stage: Stage, story: Callable[[], Coroutine[object, object, None]], *, loses: bool = False) -> Stage:
     with stage.playing():
         stage.play(story())
-    assert loses or not stage.judge.lost, f"{stage.judge.lost} writes are lost"
+    if stage.judge.lost and not loses:
+        raise Violation(f"{stage.judge.lost} writes are lost")
     return stage
 
 

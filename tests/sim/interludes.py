@@ -1,0 +1,240 @@
+"""`make interludes`: the stories once more, with faults that destroy nothing wherever one waits while nothing serves.
+
+A story leads to a plight that random plays hardly reach, and shows that the cluster waits in it. An interlude has
+machines, store, provider and network come and go there, leaves all of them as it found them, and lets the story go on.
+The judge has to be content to the end, and no write may be lost that the story keeps. What else a story asserts may
+have been overtaken, and counts for nothing.
+
+This is a plug-in of pytest: `-p tests.sim.interludes --interludes SEED`. The same seed plays a story in the same way.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from contextlib import ExitStack, contextmanager
+from typing import TYPE_CHECKING, TypeAlias
+
+import pytest
+
+from eco.core.model import Medium
+from eco.sim.disk import Volume
+from eco.sim.stage import Stage, seeded
+from eco.sim.trace import Violation
+
+if TYPE_CHECKING:
+    import random
+    from collections.abc import Callable, Generator, Iterator
+    from contextlib import AbstractContextManager
+
+    from eco.sim.machine import Machine
+
+    Fault: TypeAlias = Callable[[Machine], AbstractContextManager[None]]
+
+WAIT = 10.0
+"""Seconds from which on a story waits to see what comes of something, and not for a moment to strike."""
+STEPS = 8
+GAPS = (0.0, 1.0, 1.0, 8.0, 8.0, 30.0, 70.0)
+GLIMPSE = 8.0
+"""Seconds in which all that can be heard is heard, before an interlude and after it."""
+MOST = 2
+"""Interludes in one story."""
+
+
+@contextmanager
+def _set(owner: object, name: str, value: object) -> Iterator[None]:
+    before = getattr(owner, name)
+    setattr(owner, name, value)
+    yield
+    setattr(owner, name, before)
+
+
+# ------------------------------------------------------------ faults of one machine
+
+
+@contextmanager
+def power_off(machine: Machine) -> Iterator[None]:
+    machine.lose_power()
+    yield
+    machine.power_on()
+
+
+@contextmanager
+def no_agent(machine: Machine) -> Iterator[None]:
+    with _set(machine, "supervised", value=False):
+        machine.kill_agent()
+        yield
+    machine.start_agent()
+
+
+@contextmanager
+def stall(machine: Machine) -> Iterator[None]:
+    machine.stall()
+    yield
+    machine.go_on()
+
+
+@contextmanager
+def late_volume(machine: Machine) -> Iterator[None]:
+    right, root = machine.volume, Volume(f"root-{machine.stage.draw()}")
+    if machine.provider.medium is not Medium.EPHEMERAL:
+        machine.mount(root)
+    yield
+    machine.remount(right)
+
+
+def unlisted(machine: Machine) -> AbstractContextManager[None]:
+    return _set(machine, "listed", value=False)
+
+
+def reboot(machine: Machine) -> None:
+    machine.lose_power()
+    machine.power_on()
+
+
+def new_agent(machine: Machine) -> None:
+    machine.kill_agent()
+
+
+def kill_etcd(machine: Machine) -> None:
+    machine.kill_etcd()
+
+
+# ------------------------------------------------------------ faults of what is between and around them
+
+
+def store_down(machine: Machine) -> AbstractContextManager[None]:
+    return _set(machine.store, "down", "503")
+
+
+def store_cut(machine: Machine) -> AbstractContextManager[None]:
+    return _set(machine.store, "cut", {*machine.store.cut, machine.name})
+
+
+@contextmanager
+def store_unmounted(machine: Machine) -> Iterator[None]:
+    """It looks empty, and what is written meanwhile is not there afterwards."""
+    stage = machine.stage
+    with _set(stage.store, "objects", {}), _set(stage.judge, "charters", {}):
+        yield
+
+
+def provider_down(machine: Machine) -> AbstractContextManager[None]:
+    return _set(machine.provider, "down", value=True)
+
+
+def provider_cut(machine: Machine) -> AbstractContextManager[None]:
+    return _set(machine.provider, "cut", {*machine.provider.cut, machine.name})
+
+
+def provider_empty(machine: Machine) -> AbstractContextManager[None]:
+    return _set(machine.provider, "empty", value=True)
+
+
+def isolated(machine: Machine) -> AbstractContextManager[None]:
+    others = machine.stage.machines.keys() - {machine.name}
+    return _cut(machine, {pair for other in others for pair in ((machine.name, other), (other, machine.name))})
+
+
+def link_cut(machine: Machine) -> AbstractContextManager[None]:
+    """Between it and the next one."""
+    names = sorted(machine.stage.machines)
+    other = names[names.index(machine.name) - 1]
+    return _cut(machine, {(machine.name, other), (other, machine.name)} - {(other, other)})
+
+
+def agents_parted(machine: Machine) -> AbstractContextManager[None]:
+    return _set(machine.stage.network, "etcd_alone", value=True)
+
+
+def _cut(machine: Machine, pairs: set[tuple[str, str]]) -> AbstractContextManager[None]:
+    network = machine.stage.network
+    return _set(network, "cut", network.cut | pairs)
+
+
+BLOWS = (reboot, reboot, new_agent, new_agent, kill_etcd)
+"""What is over at once."""
+OF_MACHINES: tuple[Fault, ...] = (power_off, power_off, no_agent, stall, late_volume, unlisted)
+AROUND: dict[str, tuple[Fault, ...]] = {
+    "store": (store_down, store_cut, store_unmounted),
+    "provider": (provider_down, provider_cut, provider_empty),
+    "network": (isolated, isolated, link_cut, agents_parted),
+}
+
+
+class Interlude:
+    """Each machine, and each thing around them, has one lasting fault at a time: so they can end in any order."""
+
+    def __init__(self, stage: Stage, dice: random.Random) -> None:
+        self.stage, self.dice = stage, dice
+        self.lasting: dict[str, ExitStack] = {}
+        self.machines = [m for _, m in sorted(stage.machines.items()) if m.answers and m.supervised and not m.loose]
+        """Not those of which the story has a hold, nor whose data would end with their etcd."""
+
+    async def play(self) -> None:
+        await asyncio.sleep(GLIMPSE)
+        for _ in range(STEPS if self.machines else 0):
+            self._step(self.dice.choice(self.machines))
+            await asyncio.sleep(self.dice.choice(GAPS))
+        for what in self.dice.sample(sorted(self.lasting), len(self.lasting)):
+            self._end(what)
+            await asyncio.sleep(self.dice.choice(GAPS))
+        await asyncio.sleep(GLIMPSE)
+
+    def _step(self, machine: Machine) -> None:
+        what = self.dice.choice((machine.name, machine.name, *AROUND, "a blow", "a blow to all"))
+        if what in self.lasting:
+            self._end(what)
+        elif what == machine.name or what in AROUND:
+            fault = self.dice.choice(AROUND.get(what, OF_MACHINES))
+            self._tell(f"{fault.__name__}, {machine.name}")
+            self.lasting[what] = ExitStack()
+            self.lasting[what].enter_context(fault(machine))
+        else:
+            blow = self.dice.choice(BLOWS)
+            for each in (m for m in ([machine] if what == "a blow" else self.machines) if m.answers):
+                self._tell(f"{blow.__name__}, {each.name}")
+                blow(each)
+
+    def _end(self, what: str) -> None:
+        self._tell(f"{what} is as before")
+        self.lasting.pop(what).close()
+
+    def _tell(self, what: str) -> None:
+        stage = self.stage
+        stage.trace.add("-", "fault", f"interlude: {what.replace('_', ' ')}")
+        stage.struck = stage.loop.time()
+        for machine in self.machines:
+            machine.disturbed = stage.struck
+
+
+def pytest_addoption(parser: pytest.Parser) -> None:
+    parser.addoption("--interludes", type=int, default=0, metavar="SEED", help="which faults the interludes have")
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_runtest_call(item: pytest.Item) -> Generator[None]:
+    """Fails a story by the judge's verdict and by a loss alone; skips one that had no interlude."""
+    dice, plain = seeded(item.config.getoption("interludes"), item.nodeid), Stage.for_seconds
+    played: list[Stage] = []
+
+    async def for_seconds(stage: Stage, seconds: float) -> None:
+        await plain(stage, seconds)
+        quiet = not any(cluster.leads() for cluster in stage.clusters.values())
+        if seconds >= WAIT and quiet and not stage.judge.obeying and len(played) < MOST:
+            played.append(stage)
+            await Interlude(stage, dice).play()
+
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(Stage, "for_seconds", for_seconds)
+        try:
+            yield
+        except Violation:
+            for stage in played[-1:]:
+                item.add_report_section("call", "trace", stage.trace.tail(len(stage.trace.events)))
+            raise
+        except Exception as fault:
+            if not played:
+                raise
+            pytest.skip(f"overtaken by an interlude: {type(fault).__name__}")
+    if not played:
+        pytest.skip("it never waits while nothing serves")
