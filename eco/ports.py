@@ -430,11 +430,15 @@ class DataDirectory(Protocol):
     """The data directory: `member/` (etcd's) and `eco/` (ours)."""
 
     def look(self, *, running: bool) -> Disk:
-        """Stamp and data, read offline. While etcd runs the log is not read.
+        """Stamp and data, read offline. While etcd runs, what was read last still stands.
 
         Raises `Unavailable` (cannot be read) or `Corrupt` (a stamp that is not one): then nothing
         is started and nothing changed.
         """
+
+    def glimpse(self) -> None:
+        """Read the data of an etcd that runs, for the next `look`; of what does not seem sound nothing is kept, as etcd
+        may be writing it. Raises `Unavailable`."""
 
     def stamp(self, label: str, stamp: Stamp) -> None:
         """Replace the stamp durably."""

@@ -103,6 +103,10 @@ class Looker:
     _outgrown: int = 0
     """The process id of an etcd that has answered, or serves and turns me away. So it has had a leader, and its log
     goes further than was read."""
+    _glimpsed: int = 0
+    """That of an etcd beside which I have begun, and whose log I have read while it ran."""
+    _untold: int = 0
+    """That of such a one whose log gave nothing, or has not stood still."""
     _voters: dict[Id, tuple[str, ...]] = field(default_factory=dict)
     """Their peer URLs, as that etcd has last listed them: where it is slow for a look, those of its start are stale."""
     _stamped: Disk | None = field(default=None, repr=False)
@@ -151,6 +155,8 @@ class Looker:
         served = serves or isinstance(theirs, Known)
         if served:
             self.end()  # a cluster that serves takes snapshots, which no listing of before has
+        elif running and not loose and isinstance(disk, Known):
+            disk = await self._glimpse(disk.value)
         heard = {self.world.me, *(name for name, sight in peers.items() if isinstance(sight, Known))}
         if not served and (unlisted := omitted(registry, group, heard)):
             peers |= await answering(self.world.peers, unlisted, group, deadline)
@@ -197,6 +203,25 @@ class Looker:
             return not self.world.data.is_there()
         return False
 
+    async def _glimpse(self, disk: Disk) -> Sight[Disk]:
+        """The disk with the log of an etcd that ran before I did, and answers nothing, as until it has had a leader:
+        others decide by how far it reaches. One that grows has a leader, and no reading of it would be true for long."""
+        process = self.world.child.look()
+        if not isinstance(process, Running) or process.pid in {self._outgrown, self._untold}:
+            return Known(disk)
+        if disk.last_index and process.pid != self._glimpsed:
+            return Known(disk)
+        before, self._glimpsed = disk.last_index, process.pid
+        try:
+            await self._reading(self.world.data.glimpse)
+        except Unavailable:
+            return Known(disk)
+        read = self.look_at_disk()
+        if isinstance(read, Known) and (not read.value.last_index or before not in {0, read.value.last_index}):
+            self._untold = process.pid
+            return self.look_at_disk()
+        return read
+
     async def _recognise(self, disk: Disk) -> None:
         """What etcd died of, and what gave nothing, is not true of data that a person has put in its place."""
         if disk.data is not Data.ABSENT and disk.stamped and self.started_on not in ("", disk.stamp.incarnation):
@@ -232,9 +257,12 @@ class Looker:
 
     async def read_disk(self) -> Sight[Disk]:
         """As `look_at_disk`, in a thread: a whole log may have to be read, which takes up to minutes."""
+        return await self._reading(self.look_at_disk)
+
+    async def _reading(self, read: Callable[[], T]) -> T:
         self.reading = True
         try:
-            return await asyncio.to_thread(self.look_at_disk)
+            return await asyncio.to_thread(read)
         finally:
             self.reading = False
 
@@ -249,7 +277,7 @@ class Looker:
             self._stamped = None
             return Known(disk)
         disk = self._restamped(disk)
-        if process.pid == self._outgrown:
+        if process.pid in {self._outgrown, self._untold}:
             voters = self._voters or disk.peer_urls
             disk = replace(disk, last_term=0, last_index=0, committed=0, entry=None, peer_urls=voters)
         return Known(disk)

@@ -43,7 +43,6 @@ def cautioned(view: View, memory: Memory, policy: Policy) -> Cautions:
         outdone=_outdone(view, told),
         outvoted=_outvoted(view, memory, policy),
         committed=_committed(view, memory),
-        set_back=_set_back(view, memory),
         traced=_traced(view, told),
     )
 
@@ -157,14 +156,6 @@ def _committed(view: View, memory: Memory) -> tuple[int, int]:
     if view.quorum_seen:
         return 0, 0
     return (view.generation, forgetting.heard_committed(view, memory)) if view.generation else memory.cautions.committed
-
-
-def _set_back(view: View, memory: Memory) -> bool:
-    """A log that can be read speaks for itself."""
-    if view.quorum_seen:
-        return False
-    short = view.reverted | view.short_of(forgetting.ever_committed(view, memory))
-    return view.my_id in short if view.my_id in view.logs else memory.cautions.set_back
 
 
 def _traced(view: View, told: Cautions) -> int:

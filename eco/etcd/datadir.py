@@ -194,6 +194,12 @@ class EtcdDirectory:
             entry=found.log.entry,
         )
 
+    def glimpse(self) -> None:
+        """As `DataDirectory.glimpse`."""
+        data, _ = self._holdings.look(running=False, whole=False)
+        if data is not Data.PRESENT:
+            self._holdings.forget()
+
     def stamp(self, label: str, stamp: Stamp) -> None:
         """Replace the stamp durably."""
         self._check_same()

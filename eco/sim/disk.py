@@ -141,7 +141,7 @@ class Directory:
     _lives_on: tuple[Volume, int] | None = None
     """The volume that was last looked at, and how often it had been wiped then."""
     _read: Disk | None = None
-    """What was last read of `member/`, with no etcd on it: while one runs, that still stands."""
+    """What was last read of `member/`: while an etcd runs, that still stands."""
 
     def open(self) -> None:
         """An agent begins without what a discarding that was cut short has left; where it cannot, with it."""
@@ -188,6 +188,13 @@ class Directory:
             restored=self._restored(volume, stamp),
             blank=volume.blank and not running,
         )
+
+    def glimpse(self) -> None:
+        """As `DataDirectory.glimpse`."""
+        volume = self._volume
+        volume.read(MEMBER)
+        files, stamp = volume.files, volume.stamp or self._drawn
+        self._read = _read(files, stamp) if files is not None and stamp is not None and not files.damage else None
 
     def stamp(self, label: str, stamp: Stamp) -> None:
         """As `DataDirectory.stamp`."""

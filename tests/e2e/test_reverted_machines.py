@@ -218,3 +218,27 @@ def test_who_alone_has_the_last_writes_and_comes_late_ends_no_leader(
     assert whole.etcd.everything("k/").keys() == {"k/old", *(f"k/since/{number}" for number in range(since))}
     (kept,) = (whole.data / "eco" / "old").rglob("*.wal")
     assert f"k/abandoned/{alone - 1}".encode() in kept.read_bytes()
+
+
+@pytest.mark.long
+def test_an_image_keeps_its_turn_when_its_agent_begins_anew_and_knows_nothing(new_fleet: Callable[..., Fleet]) -> None:
+    """Its etcd has had no leader, and answers nothing. Beside it the other image would start, and elect."""
+    fleet = imaged(new_fleet(extra=QUICK))
+    write_and_revert(fleet, [fleet["a"], fleet["b"]])
+    fleet.start("a", "b")
+    eventually(lambda: "awaiting c" in fleet["b"].because, BEGINS, "b waits for c", explain=fleet.picture)
+    pid = eventually(fleet["a"].etcd_pid, BEGINS, "a runs", explain=fleet.picture)
+    fleet["a"].shows("WAITING_FOR_QUORUM", BEGINS)
+    reach = fleet["a"].status()["last_index"]
+
+    fleet["a"].kill_agent(stay_down=True)
+    (fleet["a"].data / "eco" / "cautions.json").unlink()
+    fleet["a"].revive()
+    fleet["a"].shows("WAITING_FOR_QUORUM", BEGINS)
+
+    assert (fleet["a"].etcd_pid(), fleet["b"].etcd_pid()) == (pid, None)
+    assert fleet["a"].status()["last_index"] == reach > 0
+    fleet.start("c")
+    fleet.healthy(WELL)
+    assert len(fleet["a"].etcd.everything("k/")) == 201
+    assert len(fleet.founded()) == 1

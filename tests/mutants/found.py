@@ -3753,10 +3753,11 @@ FOUND = (
     ),
     mutant(
         "found: an image takes the turn of one whose new agent cannot read its log",
-        "eco/core/cautions.py",
-        " | view.short_of(forgetting.ever_committed(view, memory))",
-        "",
+        "eco/agent/look.py",
+        "elif running and not loose and isinstance(disk, Known):",
+        "elif False:",
         f"{BLINK}nor_without_store_and_provider[a new agent]",
+        "tests/sim/test_new_agents.py::test_images_await_a_learner_that_has_everything_and_a_new_agent",
     ),
     mutant(
         "found: a store that blinks takes back the traces of a later generation",
@@ -3773,11 +3774,11 @@ FOUND = (
         "tests/sim/test_sources_that_blink.py::test_nor_beside_a_learner_that_runs_and_has_everything",
     ),
     mutant(
-        "found: a follower that has lagged says so for ever",
-        "eco/core/cautions.py",
-        " if view.my_id in view.logs else ",
-        " or ",
-        "tests/sim/test_stale_words.py::test_a_follower_that_has_caught_up_without_its_agent_does_not_say_that_it_lacks_something",
+        "found: a log that grows is told as it was a look ago",
+        "eco/agent/look.py",
+        "before not in {0, read.value.last_index}",
+        "False",
+        "tests/sim/test_new_agents.py::test_agents_that_cannot_ask_their_etcds_tell_nothing_of_logs_that_grow",
     ),
     mutant(
         "found: a peer that loses its list takes back whom it has listed",

@@ -48,7 +48,7 @@ class Logs(Rosters):
     @cached_property
     def logs(self) -> dict[Id, int]:
         """How far the logs of my generation reach at least, learners' and damaged ones, too: the last raft index by
-        member. Nothing is known of an etcd that was running when its agent began, and has had no leader since."""
+        member."""
         told = {r.member_id: r.last_index for r in self.kin if not self.is_copy(r)}
         mine = {self.my_id: self.disk.last_index} if self.disk is not None else {}
         return {member: index for member, index in (told | mine).items() if index}

@@ -1,0 +1,99 @@
+"""An agent begins in an outage, beside an etcd that has had no leader and so answers nothing: it reads the log itself."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, NoReturn
+
+from eco.core.view import view_of
+from eco.errors import Unavailable
+from eco.sim.ports import StageEtcd
+from tests.sim.stories import INSTANT, LONG, WELL, generations, isolate, lasting_learner, leader, told, wipe
+from tests.sim.test_copied_disks import cloned, drill
+from tests.sim.test_other_times import in_step, put_back
+from tests.sim.test_restored_stores import looked
+from tests.sim.test_reverts_and_more import off, on
+from tests.sim.test_set_back import OFTEN, power_cycled
+from tests.sim.test_who_had_come_how_far import serves
+
+if TYPE_CHECKING:
+    import pytest
+
+    from eco.sim.stage import Stage
+
+
+async def new_agent(stage: Stage, name: str) -> None:
+    assert stage.machines[name].process is not None
+    stage.machines[name].kill_agent()
+    await stage.for_seconds(10)
+
+
+def test_images_await_a_learner_that_has_everything_and_a_new_agent() -> None:
+    async def story(stage: Stage) -> None:
+        before = await power_cycled(stage)
+        await stage.for_seconds(2 * OFTEN)
+        await lasting_learner(stage, on_record=False)
+        await stage.for_seconds(20)
+        await stage.until(in_step("d"), WELL, "in step", every=INSTANT)
+        off(stage)
+        stage.store.recover()
+        put_back(stage, before, "abc")
+        on(stage, "ad")
+        await stage.for_seconds(10)
+        await new_agent(stage, "d")
+
+        isolate(stage, "d")
+        on(stage, "bc")
+        await stage.for_seconds(LONG)
+
+        assert not serves(stage)
+        stage.network.heal()
+        await stage.until(serves, WELL, "it goes on")
+
+    told("abc", story, snapshots_every=100 * OFTEN)
+
+
+def test_the_voter_that_has_the_most_is_not_awaited_for_ever_as_one_that_may_have_more() -> None:
+    """The third one's log is damaged, and the copy of a drill has called more committed than any of them has."""
+
+    async def story(stage: Stage) -> None:
+        drilled = await drill(stage)
+        files = leader(stage).volume.files
+        off(stage)
+        assert files is not None
+        assert files.log is not None
+        files.log, files.damage = files.log.then(files.log.term), "walpb: crc mismatch"
+        await cloned(stage, drilled)
+        on(stage, "abc")
+        await stage.for_seconds(60)
+
+        (running,) = (name for name, machine in stage.machines.items() if machine.process)
+        await new_agent(stage, running)
+        wipe(stage.machines["d"])
+
+        await stage.until(serves, WELL, "it serves")
+        assert generations(stage) == [1]
+
+    told("abc", story)
+
+
+def test_agents_that_cannot_ask_their_etcds_tell_nothing_of_logs_that_grow(monkeypatch: pytest.MonkeyPatch) -> None:
+    """As with a wrong certificate. Of logs that were read at different times all but one seem to lack something."""
+
+    async def refused(*_: object) -> NoReturn:
+        raise Unavailable("tls: bad certificate")
+
+    async def story(stage: Stage) -> None:
+        await lasting_learner(stage)
+        await stage.for_seconds(20)
+        monkeypatch.setattr(StageEtcd, "_answering", refused)
+
+        for name in "abcd":
+            await new_agent(stage, name)
+        stage.store.recover()
+        await stage.for_seconds(LONG)
+
+        assert [r.last_index for r in view_of(await looked(stage, "a")).reports.values()] == [0] * 4
+        assert serves(stage)
+        assert generations(stage) == [1]
+
+    told("abc", story)
