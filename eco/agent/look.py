@@ -103,10 +103,8 @@ class Looker:
     _outgrown: int = 0
     """The process id of an etcd that has answered, or serves and turns me away. So it has had a leader, and its log
     goes further than was read."""
-    _glimpsed: int = 0
-    """That of an etcd beside which I have begun, and whose log I have read while it ran."""
     _untold: int = 0
-    """That of such a one whose log gave nothing, or has not stood still."""
+    """That of an etcd that ran before I did, and whose log gave nothing, or has not stood still."""
     _voters: dict[Id, tuple[str, ...]] = field(default_factory=dict)
     """Their peer URLs, as that etcd has last listed them: where it is slow for a look, those of its start are stale."""
     _stamped: Disk | None = field(default=None, repr=False)
@@ -207,17 +205,14 @@ class Looker:
         """The disk with the log of an etcd that ran before I did, and answers nothing, as until it has had a leader:
         others decide by how far it reaches. One that grows has a leader, and no reading of it would be true for long."""
         process = self.world.child.look()
-        if not isinstance(process, Running) or process.pid in {self._outgrown, self._untold}:
+        if not (isinstance(process, Running) and process.adopted) or process.pid in {self._outgrown, self._untold}:
             return Known(disk)
-        if disk.last_index and process.pid != self._glimpsed:
-            return Known(disk)
-        before, self._glimpsed = disk.last_index, process.pid
         try:
             await self._reading(self.world.data.glimpse)
         except Unavailable:
             return Known(disk)
         read = self.look_at_disk()
-        if isinstance(read, Known) and (not read.value.last_index or before not in {0, read.value.last_index}):
+        if isinstance(read, Known) and (not read.value.last_index or disk.last_index not in {0, read.value.last_index}):
             self._untold = process.pid
             return self.look_at_disk()
         return read

@@ -86,7 +86,14 @@ def _offered(view: View, told: Cautions) -> tuple[DataSet, ...]:
     tellers = telling(view, told.offered)
     kept = (s for s in told.offered if s.holder not in tellers and s.witness not in tellers)
     hearsay = (s for s in view.heard if s.holder not in tellers and s.witness in tellers)
-    return (*kept, *hearsay, *_held_by(view, tellers))
+    return (*kept, *hearsay, *(_at_least(s, told.offered) for s in _held_by(view, tellers)))
+
+
+def _at_least(held: DataSet, before: tuple[DataSet, ...]) -> DataSet:
+    """A log whose etcd has not said in time how long it is reaches as far as it did."""
+    same = (s for s in before if (s.holder, s.place, s.incarnation) == (held.holder, MEMBER, held.incarnation))
+    known = next((s for s in same if held.place == MEMBER and not held.last_index), held)
+    return replace(held, last_term=known.last_term, last_index=known.last_index, committed=known.committed)
 
 
 def _held_by(view: View, names: set[str]) -> Iterator[DataSet]:

@@ -3757,7 +3757,7 @@ FOUND = (
         "elif running and not loose and isinstance(disk, Known):",
         "elif False:",
         f"{BLINK}nor_without_store_and_provider[a new agent]",
-        "tests/sim/test_new_agents.py::test_images_await_a_learner_that_has_everything_and_a_new_agent",
+        "tests/sim/test_mute_etcds.py::test_images_await_a_learner_that_has_everything_and_a_new_agent",
     ),
     mutant(
         "found: a store that blinks takes back the traces of a later generation",
@@ -3774,11 +3774,18 @@ FOUND = (
         "tests/sim/test_sources_that_blink.py::test_nor_beside_a_learner_that_runs_and_has_everything",
     ),
     mutant(
+        "found: a report that an etcd was too slow for takes back how far its log reaches",
+        "eco/core/cautions.py",
+        "held.place == MEMBER and not held.last_index",
+        "False",
+        "tests/sim/test_mute_etcds.py::test_a_learner_whose_etcd_is_slow_at_the_last_look_takes_nothing_back",
+    ),
+    mutant(
         "found: a log that grows is told as it was a look ago",
         "eco/agent/look.py",
-        "before not in {0, read.value.last_index}",
+        "disk.last_index not in {0, read.value.last_index}",
         "False",
-        "tests/sim/test_new_agents.py::test_agents_that_cannot_ask_their_etcds_tell_nothing_of_logs_that_grow",
+        "tests/sim/test_mute_etcds.py::test_agents_that_cannot_ask_their_etcds_tell_nothing_of_logs_that_grow",
     ),
     mutant(
         "found: a peer that loses its list takes back whom it has listed",

@@ -1,8 +1,10 @@
-"""An agent begins in an outage, beside an etcd that has had no leader and so answers nothing: it reads the log itself."""
+"""An etcd runs in an outage and answers nothing, as until it has had a leader: how far its log reaches still counts."""
 
 from __future__ import annotations
 
 from typing import TYPE_CHECKING, NoReturn
+
+import pytest
 
 from eco.core.view import view_of
 from eco.errors import Unavailable
@@ -16,9 +18,11 @@ from tests.sim.test_set_back import OFTEN, power_cycled
 from tests.sim.test_who_had_come_how_far import serves
 
 if TYPE_CHECKING:
-    import pytest
-
     from eco.sim.stage import Stage
+
+
+async def refused(*_: object) -> NoReturn:
+    raise Unavailable("tls: bad certificate")
 
 
 async def new_agent(stage: Stage, name: str) -> None:
@@ -79,9 +83,6 @@ def test_the_voter_that_has_the_most_is_not_awaited_for_ever_as_one_that_may_hav
 def test_agents_that_cannot_ask_their_etcds_tell_nothing_of_logs_that_grow(monkeypatch: pytest.MonkeyPatch) -> None:
     """As with a wrong certificate. Of logs that were read at different times all but one seem to lack something."""
 
-    async def refused(*_: object) -> NoReturn:
-        raise Unavailable("tls: bad certificate")
-
     async def story(stage: Stage) -> None:
         await lasting_learner(stage)
         await stage.for_seconds(20)
@@ -97,3 +98,32 @@ def test_agents_that_cannot_ask_their_etcds_tell_nothing_of_logs_that_grow(monke
         assert generations(stage) == [1]
 
     told("abc", story)
+
+
+def test_a_learner_whose_etcd_is_slow_at_the_last_look_takes_nothing_back() -> None:
+    """It has had a leader, so that only its answers tell how far it has come."""
+
+    async def story(stage: Stage) -> None:
+        before = await power_cycled(stage)
+        await stage.for_seconds(2 * OFTEN)
+        await lasting_learner(stage, on_record=False)
+        await stage.for_seconds(20)
+        await stage.until(in_step("d"), WELL, "in step", every=INSTANT)
+        off(stage, "abc")
+        stage.store.recover()
+        put_back(stage, before, "abc")
+        on(stage, "a")
+        await stage.for_seconds(20)
+        with pytest.MonkeyPatch.context() as patch:
+            patch.setattr(StageEtcd, "_answering", refused)
+            await stage.for_seconds(8)
+            isolate(stage, "d")
+
+        on(stage, "bc")
+        await stage.for_seconds(LONG)
+
+        assert not serves(stage)
+        stage.network.heal()
+        await stage.until(serves, WELL, "it goes on")
+
+    told("abc", story, snapshots_every=100 * OFTEN)
