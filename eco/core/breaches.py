@@ -70,7 +70,8 @@ def forgetful(view: View, also: frozenset[Id] = frozenset()) -> str:
     """Every voter that can still lead lacks what was committed, as disks were set back, and who has more can not
     lead: a learner, a damaged disk, or a copy on another node. An only voter that runs leads, and its log has grown
     since it was read, whether its agent has heard of that or not."""
-    short = view.short_of(view.surely_committed)
+    told = view.mine.mine.raft_index if view.mine is not None else 0  # by an etcd that was never off
+    short = view.short_of(max(view.surely_committed, told))
     holdings = {r.member_id: r.holding for r in view.kin} | {view.my_id: view.holding}
     for voters in view.voter_sets:
         if [holdings.get(v.member_id) for v in voters] == [Holding.RUNNING]:
@@ -79,7 +80,7 @@ def forgetful(view: View, also: frozenset[Id] = frozenset()) -> str:
         reach = max((view.logs.get(member, 0) for member in left), default=0)
         longer = {r.name for r in view.kin if r.last_index > reach}
         more = [r.name for r in view.reports.values() if r.name in longer or _gave_less(view, r)]
-        if left and left.keys() <= short and (more or max(view.logs.values()) > reach):
+        if left and left.keys() <= short and (more or max(told, *view.logs.values()) > reach):
             whose = listed(sorted(more) or [view.o.me])
             return f"{listed(sorted(left.values()))} lack what was committed, and {whose}, which has more, cannot lead"
     return ""

@@ -50,7 +50,9 @@ def cautioned(view: View, memory: Memory, policy: Policy) -> Cautions:
 def _stored(view: View, told: Cautions) -> str:
     if view.charter is not None:
         return f"{CHARTER} {view.charter.number}"
-    return told.stored or ("snapshots" if view.registry is not None and view.registry.snapshots else "")
+    if told.stored or view.registry is None:
+        return told.stored
+    return "snapshots" if view.registry.snapshots else "records of a cluster" if view.registry.has_served else ""
 
 
 def _has_data(view: View, told: Cautions) -> bool:

@@ -58,7 +58,7 @@ class Cautions(Struct, frozen=True):
     """What was told against going on by a source that may fall silent. It rests on no clock, and outlasts a reboot."""
 
     stored: str = ""
-    """What the store was seen to have of a cluster, in words: its newest charter, else snapshots."""
+    """What the store was seen to have of a cluster, in words: its newest charter, else snapshots or other records."""
     has_data: bool = False
     """Data of mine may lie somewhere: by the records as they were last read, or by what my directory has held since."""
     last_learners: tuple[Voter, ...] = ()

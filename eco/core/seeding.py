@@ -163,8 +163,8 @@ def _earlier_life(view: View, memory: Memory, policy: Policy) -> str:
         # Without a charter a disk that is not mounted passes for wiped: only a person can tell.
         lost = "if every disk is lost for good and no etcd of it runs anywhere"
         way_out = f"{lost}, move alive.json and rosters/ out of the store"
-        anew = "and say eco recover --accept-data-loss " if registry.sighted else ""
-        goes_on = "to go on from its snapshots" if registry.snapshots else f"{anew}to begin an empty cluster"
+        anew = "and say eco recover --accept-data-loss to begin an empty cluster"
+        goes_on = "to go on from its snapshots" if registry.snapshots else anew
         return f"{CHARTERLESS}: bring charters/ back, or mount its disks; or, {way_out}, {goes_on}"
     if registry is not None and registry.has_lost_its_id:
         return OWNERLESS

@@ -2528,7 +2528,7 @@ FOUND = (
         "eco/core/model.py",
         " or (not self.charters and self.rostered > 0)",
         "",
-        "tests/sim/test_copied_stores.py::test_no_empty_cluster_is_born_where_only_rosters_have_come",
+        "tests/sim/test_copied_stores.py::test_no_empty_cluster_is_born_where_only_rosters_have_come[False]",
     ),
     mutant(
         "found: copied store: a roster that is history is missed",
@@ -2738,7 +2738,7 @@ FOUND = (
         "eco/core/cautions.py",
         " or (told.has_data and view.charter is None)",
         "",
-        "tests/sim/test_copied_stores.py::test_they_are_still_awaited_while_that_store_is_down",
+        "tests/sim/test_copied_stores.py::test_they_are_still_awaited_while_that_store_is_down[fails]",
     ),
     mutant(
         "found: blank: who has seen the store once may miss a volume",
@@ -3779,6 +3779,27 @@ FOUND = (
         "held.place == MEMBER and not held.last_index",
         "False",
         "tests/sim/test_mute_etcds.py::test_a_learner_whose_etcd_is_slow_at_the_last_look_takes_nothing_back",
+    ),
+    mutant(
+        "found: a learner that was never off does not know that it has more than the voters",
+        "eco/core/breaches.py",
+        "told = view.mine.mine.raft_index if view.mine is not None else 0",
+        "told = 0",
+        "tests/sim/test_mute_etcds.py::test_a_learner_whose_etcd_is_slow_at_the_last_look_takes_nothing_back",
+    ),
+    mutant(
+        "found: a store that looks empty takes back the rosters that it had",
+        "eco/core/cautions.py",
+        " if view.registry.has_served else ",
+        " if False else ",
+        "tests/sim/test_copied_stores.py::test_no_empty_cluster_is_born_where_only_rosters_have_come[True]",
+    ),
+    mutant(
+        "found: who misses its volume passes for empty as soon as its store does",
+        "eco/core/view/facts.py",
+        "not report.holding.is_something and roleless",
+        "report.holding is Holding.LATE and roleless",
+        "tests/sim/test_copied_stores.py::test_they_are_still_awaited_while_that_store_is_down[looks empty]",
     ),
     mutant(
         "found: a log that grows is told as it was a look ago",

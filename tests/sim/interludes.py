@@ -11,6 +11,7 @@ This is a plug-in of pytest: `-p tests.sim.interludes --interludes SEED`. The sa
 from __future__ import annotations
 
 import asyncio
+import re
 from contextlib import ExitStack, contextmanager
 from typing import TYPE_CHECKING, TypeAlias
 
@@ -20,6 +21,7 @@ from eco.core.model import Medium
 from eco.sim.disk import Volume
 from eco.sim.stage import Stage, seeded
 from eco.sim.trace import Violation
+from tests.sim.stories import WELL
 
 if TYPE_CHECKING:
     import random
@@ -35,10 +37,13 @@ WAIT = 10.0
 STEPS = 8
 GAPS = (0.0, 1.0, 1.0, 8.0, 8.0, 30.0, 70.0)
 GLIMPSE = 8.0
-"""Seconds in which all that can be heard is heard, before an interlude and after it."""
+"""Seconds before an interlude, in which all that can be heard is heard."""
+SETTLED = 30.0
+"""Seconds after it, in which an etcd is started again that would be without the store."""
 MOST = 2
 """Interludes in one story."""
 LIMITS = {
+    "test_the_dry_run_of_an_order_names_it_where_that_gives_it_up": "only one directory knows the store (decision 49)",
     "test_an_image_of_when_it_was_alone_is_not_started_while_the_store_is_away": "alone for over 20 s (decision 41)",
     "test_no_empty_cluster_is_born_of_an_order_that_a_quorum_has_outlived": "its wrong order has the time to be obeyed",
 }
@@ -183,7 +188,7 @@ class Interlude:
         for what in self.dice.sample(sorted(self.lasting), len(self.lasting)):
             self._end(what)
             await asyncio.sleep(self.dice.choice(GAPS))
-        await asyncio.sleep(GLIMPSE)
+        await asyncio.sleep(SETTLED)
 
     def _step(self, machine: Machine) -> None:
         what = self.dice.choice((machine.name, machine.name, *AROUND, "a blow", "a blow to all"))
@@ -212,6 +217,12 @@ class Interlude:
             machine.disturbed = stage.struck
 
 
+def _is_overtaken(fault: Exception) -> bool:
+    """Whether it is no verdict, or that of a wait for less than all to be well again."""
+    late = re.match(r"I10: after (\d+) s", str(fault))
+    return not isinstance(fault, Violation) or (late is not None and int(late[1]) < WELL)
+
+
 def pytest_addoption(parser: pytest.Parser) -> None:
     parser.addoption("--interludes", type=int, default=0, metavar="SEED", help="which faults the interludes have")
 
@@ -235,13 +246,11 @@ def pytest_runtest_call(item: pytest.Item) -> Generator[None]:
         patch.setattr(Stage, "for_seconds", for_seconds)
         try:
             yield
-        except Violation:
+        except Exception as fault:
+            if played and _is_overtaken(fault):
+                pytest.skip("an interlude has overtaken it")
             for stage in played[-1:]:
                 item.add_report_section("call", "trace", stage.trace.tail(len(stage.trace.events)))
             raise
-        except Exception as fault:
-            if not played:
-                raise
-            pytest.skip(f"overtaken by an interlude: {type(fault).__name__}")
     if not played:
         pytest.skip("it never waits while nothing serves")

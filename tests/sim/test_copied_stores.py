@@ -84,7 +84,8 @@ def test_a_persons_word_goes_on_behind_a_generation_of_which_no_more_will_come(c
     assert generations(told("abc", story, snapshots_every=20, loses=True)) == [1, 3]
 
 
-def test_no_empty_cluster_is_born_where_only_rosters_have_come() -> None:
+@pytest.mark.parametrize("blinks", [True, False])
+def test_no_empty_cluster_is_born_where_only_rosters_have_come(*, blinks: bool) -> None:
     async def story(stage: Stage) -> None:
         await replace_each(stage, ("a", "d", "bcd"))
         await stage.for_seconds(30)
@@ -93,6 +94,11 @@ def test_no_empty_cluster_is_born_where_only_rosters_have_come() -> None:
             wipe(machine)
         await stage.for_seconds(LONG)
         assert "bring charters/ back" in stage.scene()
+        if blinks:
+            rosters, stage.store.objects = stage.store.objects, {}
+            await stage.for_seconds(LONG)
+            assert "and has none now: mount it" in stage.scene()
+            stage.store.objects = rosters
 
         complete(stage, whole)
 
@@ -206,12 +212,15 @@ def test_late_volumes_are_awaited_of_voters_that_only_their_own_store_knows() ->
     assert generations(told("abc", story, snapshots_every=20)) == [1]
 
 
-def test_they_are_still_awaited_while_that_store_is_down() -> None:
+@pytest.mark.parametrize("how", ["fails", "looks empty"])
+def test_they_are_still_awaited_while_that_store_is_down(how: str) -> None:
     async def story(stage: Stage) -> None:
         late = await moved_first(stage, await replaced(stage))
 
-        stage.store.down = "503"
+        whole = stage.store.objects
+        stage.store.down, stage.store.objects = ("503", whole) if how == "fails" else ("", {})
         await stage.for_seconds(LONG)
+        stage.store.objects = whole
 
         for name, volume in late.items():
             stage.machines[name].mount(volume)

@@ -205,4 +205,4 @@ def _misses_its_volume(report: Report) -> bool:
     """Whether a peer has records by which its data lies on a volume that is not mounted, or had when it last read them.
     Mine may be an older copy, and know nobody of its name, or a voter that is gone."""
     roleless = not (report.generation or report.member_id or report.joins or report.side)
-    return report.holding is Holding.LATE and roleless and report.stored != "" and not report.blank
+    return not report.holding.is_something and roleless and report.stored != "" and not report.blank
