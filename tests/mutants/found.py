@@ -1973,8 +1973,8 @@ FOUND = (
     mutant(
         "found: a copy's word alone begins a recovery",
         "eco/core/breaches.py",
-        "view.short_of(view.surely_committed)",
-        "view.short_of(view.committed)",
+        "max(view.surely_committed, told)",
+        "max(view.committed, told)",
         "tests/sim/test_copied_disks.py::test_a_copy_that_has_gone_further_in_a_drill_is_not_recovered_from_unasked",
     ),
     mutant(

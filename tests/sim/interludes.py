@@ -19,9 +19,11 @@ import pytest
 
 from eco.core.model import Medium
 from eco.sim.disk import Volume
-from eco.sim.stage import Stage, seeded
+from eco.sim.faults import EIO
+from eco.sim.stage import MOMENT, Stage, seeded
 from eco.sim.trace import Violation
 from tests.sim.stories import WELL
+from tests.sim.test_who_had_come_how_far import serves
 
 if TYPE_CHECKING:
     import random
@@ -43,8 +45,9 @@ SETTLED = 30.0
 MOST = 2
 """Interludes in one story."""
 LIMITS = {
+    "test_images_that_hear_each_other_wait_for_a_store_that_is_late": "the store is away for over 20 s (decision 41)",
+    "test_an_image_of_when_it_was_alone_is_not_started_while_the_store_is_away": "the same",
     "test_the_dry_run_of_an_order_names_it_where_that_gives_it_up": "only one directory knows the store (decision 49)",
-    "test_an_image_of_when_it_was_alone_is_not_started_while_the_store_is_away": "alone for over 20 s (decision 41)",
     "test_no_empty_cluster_is_born_of_an_order_that_a_quorum_has_outlived": "its wrong order has the time to be obeyed",
 }
 """Stories that an interlude leads to what is not promised."""
@@ -92,6 +95,32 @@ def late_volume(machine: Machine) -> Iterator[None]:
     machine.remount(right)
 
 
+@contextmanager
+def stopped(machine: Machine) -> Iterator[None]:
+    """In order; on an ephemeral disk that is for good."""
+    if machine.provider.medium is not Medium.EPHEMERAL:
+        machine.stop_agent()
+    yield
+    machine.supervise()
+
+
+@contextmanager
+def agent_suspended(machine: Machine) -> Iterator[None]:
+    agent = machine.agent
+    if agent is not None:
+        agent.life.pause()
+    yield
+    if agent is not None:
+        agent.life.resume(machine.stage.loop)
+
+
+@contextmanager
+def unreadable(machine: Machine) -> Iterator[None]:
+    with _set(machine.volume, "trouble", EIO):
+        machine.kill_etcd(words=EIO)
+        yield
+
+
 def unlisted(machine: Machine) -> AbstractContextManager[None]:
     return _set(machine, "listed", value=False)
 
@@ -118,6 +147,14 @@ def store_down(machine: Machine) -> AbstractContextManager[None]:
 
 def store_cut(machine: Machine) -> AbstractContextManager[None]:
     return _set(machine.store, "cut", {*machine.store.cut, machine.name})
+
+
+def store_slow(machine: Machine) -> AbstractContextManager[None]:
+    return _set(machine.store, "delay", (0.1, 4.0))
+
+
+def store_shaky(machine: Machine) -> AbstractContextManager[None]:
+    return _set(machine.store, "shaky", 0.5)
 
 
 @contextmanager
@@ -152,6 +189,10 @@ def link_cut(machine: Machine) -> AbstractContextManager[None]:
     return _cut(machine, {(machine.name, other), (other, machine.name)} - {(other, other)})
 
 
+def unheard(machine: Machine) -> AbstractContextManager[None]:
+    return _cut(machine, {(machine.name, other) for other in machine.stage.machines.keys() - {machine.name}})
+
+
 def agents_parted(machine: Machine) -> AbstractContextManager[None]:
     return _set(machine.stage.network, "etcd_alone", value=True)
 
@@ -163,11 +204,14 @@ def _cut(machine: Machine, pairs: set[tuple[str, str]]) -> AbstractContextManage
 
 BLOWS = (reboot, reboot, new_agent, new_agent, kill_etcd)
 """What is over at once."""
-OF_MACHINES: tuple[Fault, ...] = (power_off, power_off, no_agent, stall, late_volume, unlisted)
+OF_MACHINES: tuple[Fault, ...] = (
+    *(power_off, power_off, late_volume, late_volume, unreadable),
+    *(no_agent, stopped, agent_suspended, stall, unlisted),
+)
 AROUND: dict[str, tuple[Fault, ...]] = {
-    "store": (store_down, store_cut, store_unmounted),
+    "store": (store_down, store_cut, store_unmounted, store_unmounted, store_slow, store_shaky),
     "provider": (provider_down, provider_cut, provider_empty),
-    "network": (isolated, isolated, link_cut, agents_parted),
+    "network": (isolated, isolated, link_cut, unheard, agents_parted),
 }
 
 
@@ -181,7 +225,6 @@ class Interlude:
         """Not those of which the story has a hold, nor whose data would end with their etcd."""
 
     async def play(self) -> None:
-        await asyncio.sleep(GLIMPSE)
         for _ in range(STEPS if self.machines else 0):
             self._step(self.dice.choice(self.machines))
             await asyncio.sleep(self.dice.choice(GAPS))
@@ -217,10 +260,35 @@ class Interlude:
             machine.disturbed = stage.struck
 
 
-def _is_overtaken(fault: Exception) -> bool:
-    """Whether it is no verdict, or that of a wait for less than all to be well again."""
-    late = re.match(r"I10: after (\d+) s", str(fault))
-    return not isinstance(fault, Violation) or (late is not None and int(late[1]) < WELL)
+class Director:
+    """Puts interludes into one story."""
+
+    def __init__(self, dice: random.Random) -> None:
+        self.dice = dice
+        self.played: list[Stage] = []
+        self.served = False
+        """Whether a cluster has come to serve in one: the story then waits for what is past, perhaps."""
+
+    def is_due(self, stage: Stage) -> bool:
+        quiet = bool(stage.clusters) and not serves(stage)
+        return quiet and not stage.judge.obeying and len(self.played) < MOST
+
+    async def interlude(self, stage: Stage, over: Callable[[Stage], bool] = lambda _: False) -> None:
+        """One, unless what the story waits for is `over` within a glimpse."""
+        end = stage.loop.time() + GLIMPSE
+        while self.is_due(stage) and not over(stage):
+            if stage.loop.time() >= end:
+                self.played.append(stage)
+                await Interlude(stage, self.dice).play()
+                self.served |= serves(stage)
+                return
+            await asyncio.sleep(MOMENT)
+
+    def has_overtaken(self, fault: Exception) -> bool:
+        """Whether the story ends with no verdict, or with one of a wait that tells nothing."""
+        late = re.match(r"I10: after (\d+) s", str(fault))
+        futile = late is not None and (self.served or int(late[1]) < WELL)
+        return bool(self.played) and (futile or not isinstance(fault, Violation))
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
@@ -229,28 +297,39 @@ def pytest_addoption(parser: pytest.Parser) -> None:
 
 @pytest.hookimpl(wrapper=True)
 def pytest_runtest_call(item: pytest.Item) -> Generator[None]:
-    """Fails a story by the judge's verdict and by a loss alone; skips one that had no interlude."""
+    """Fails a story by a verdict alone, with its whole trace; skips one that shows nothing."""
     if limit := LIMITS.get(item.name.partition("[")[0]):
         pytest.skip(limit)
-    dice, plain = seeded(item.config.getoption("interludes"), item.nodeid), Stage.for_seconds
-    played: list[Stage] = []
-
-    async def for_seconds(stage: Stage, seconds: float) -> None:
-        await plain(stage, seconds)
-        quiet = not any(cluster.leads() for cluster in stage.clusters.values())
-        if seconds >= WAIT and quiet and not stage.judge.obeying and len(played) < MOST:
-            played.append(stage)
-            await Interlude(stage, dice).play()
-
-    with pytest.MonkeyPatch.context() as patch:
-        patch.setattr(Stage, "for_seconds", for_seconds)
+    director = Director(seeded(item.config.getoption("interludes"), item.nodeid))
+    with _directed(director):
         try:
             yield
         except Exception as fault:
-            if played and _is_overtaken(fault):
+            if director.has_overtaken(fault):
                 pytest.skip("an interlude has overtaken it")
-            for stage in played[-1:]:
+            for stage in director.played[-1:]:
                 item.add_report_section("call", "trace", stage.trace.tail(len(stage.trace.events)))
             raise
-    if not played:
+    if not director.played:
         pytest.skip("it never waits while nothing serves")
+
+
+@contextmanager
+def _directed(director: Director) -> Iterator[None]:
+    """Every stage has an interlude after a long wait, and at the beginning of one for all to be well."""
+    plainly_for, plainly_until = Stage.for_seconds, Stage.until
+
+    async def for_seconds(stage: Stage, seconds: float) -> None:
+        await plainly_for(stage, seconds)
+        if seconds >= WAIT:
+            await director.interlude(stage)
+
+    async def until(stage: Stage, claim: Callable[[Stage], bool], within: float, what: str, **how: float) -> None:
+        if within >= WELL and not how:
+            await director.interlude(stage, claim)
+        await plainly_until(stage, claim, within, what, **how)
+
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(Stage, "for_seconds", for_seconds)
+        patch.setattr(Stage, "until", until)
+        yield
