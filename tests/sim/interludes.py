@@ -45,9 +45,9 @@ SETTLED = 30.0
 MOST = 2
 """Interludes in one story."""
 LIMITS = {
-    "test_images_that_hear_each_other_wait_for_a_store_that_is_late": "the store is away for over 20 s (decision 41)",
-    "test_an_image_of_when_it_was_alone_is_not_started_while_the_store_is_away": "the same",
-    "test_the_dry_run_of_an_order_names_it_where_that_gives_it_up": "only one directory knows the store (decision 49)",
+    "test_a_database_that_comes_while_a_hindered_lender_is_awaited_is_tried": "a new agent awaits who is paused",
+    "test_images_that_hear_each_other_wait_for_a_store_that_is_late": "the store is away (decision 41)",
+    "test_an_image_of_when_it_was_alone_is_not_started_while_the_store_is_away": "the store is away (decision 41)",
     "test_no_empty_cluster_is_born_of_an_order_that_a_quorum_has_outlived": "its wrong order has the time to be obeyed",
 }
 """Stories that an interlude leads to what is not promised."""
@@ -88,8 +88,10 @@ def stall(machine: Machine) -> Iterator[None]:
 
 @contextmanager
 def late_volume(machine: Machine) -> Iterator[None]:
+    """Not of the last one that knows of the cluster (decision 49)."""
     right, root = machine.volume, Volume(f"root-{machine.stage.draw()}")
-    if machine.provider.medium is not Medium.EPHEMERAL:
+    others = (m for m in machine.stage.machines.values() if m is not machine and m.answers)
+    if machine.provider.medium is not Medium.EPHEMERAL and any(not m.volume.id.startswith("root-") for m in others):
         machine.mount(root)
     yield
     machine.remount(right)
@@ -267,11 +269,12 @@ class Director:
         self.dice = dice
         self.played: list[Stage] = []
         self.served = False
-        """Whether a cluster has come to serve in one: the story then waits for what is past, perhaps."""
+        """Whether a cluster served when the last wait ended."""
 
     def is_due(self, stage: Stage) -> bool:
+        """Not where time alone may cost writes, nor once a person has overruled the agents."""
         quiet = bool(stage.clusters) and not serves(stage)
-        return quiet and not stage.judge.obeying and len(self.played) < MOST
+        return quiet and stage.policy.recovery_waits and not stage.judge.obeying and len(self.played) < MOST
 
     async def interlude(self, stage: Stage, over: Callable[[Stage], bool] = lambda _: False) -> None:
         """One, unless what the story waits for is `over` within a glimpse."""
@@ -280,12 +283,11 @@ class Director:
             if stage.loop.time() >= end:
                 self.played.append(stage)
                 await Interlude(stage, self.dice).play()
-                self.served |= serves(stage)
                 return
             await asyncio.sleep(MOMENT)
 
     def has_overtaken(self, fault: Exception) -> bool:
-        """Whether the story ends with no verdict, or with one of a wait that tells nothing."""
+        """Whether the story ends with no verdict, or waits for a moment that is past, or beside a cluster that serves."""
         late = re.match(r"I10: after (\d+) s", str(fault))
         futile = late is not None and (self.served or int(late[1]) < WELL)
         return bool(self.played) and (futile or not isinstance(fault, Violation))
@@ -327,7 +329,10 @@ def _directed(director: Director) -> Iterator[None]:
     async def until(stage: Stage, claim: Callable[[Stage], bool], within: float, what: str, **how: float) -> None:
         if within >= WELL and not how:
             await director.interlude(stage, claim)
-        await plainly_until(stage, claim, within, what, **how)
+        try:
+            await plainly_until(stage, claim, within, what, **how)
+        finally:
+            director.served = serves(stage)
 
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(Stage, "for_seconds", for_seconds)
