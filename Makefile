@@ -80,6 +80,10 @@ test-played: setup
 variants: setup ## the further cases of the stories, of which `make test` tells the first
 	$(STORIES) -m "$(QUICK) and variant" $(ARGS)
 
+.PHONY: interludes
+interludes: setup ## the stories with random faults wherever nothing serves (SEED=7 for other ones)
+	$(STORIES) -m "$(QUICK) and not variant" -p tests.sim.interludes --interludes $(or $(SEED),0) $(ARGS)
+
 .PHONY: e2e e2e-long e2e-alone e2e-slow
 WORKERS := 2
 e2e: TIER := e2e and not long and not slow

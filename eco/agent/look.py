@@ -203,7 +203,7 @@ class Looker:
 
     async def _glimpse(self, disk: Disk) -> Sight[Disk]:
         """The disk with the log of an etcd that ran before I did, and answers nothing, as until it has had a leader:
-        others decide by how far it reaches. One that grows has a leader, and no reading of it would be true for long."""
+        others decide by how far it reaches. One that grows has a leader, and no reading of it stays true."""
         process = self.world.child.look()
         if not (isinstance(process, Running) and process.adopted) or process.pid in {self._outgrown, self._untold}:
             return Known(disk)

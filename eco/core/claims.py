@@ -26,7 +26,6 @@ from eco.core.outsiders import (
     left_out,
     off_their_volumes,
     strangers,
-    told_of,
     unmounted,
     unvouched,
 )
@@ -385,7 +384,7 @@ def _fallen_silent(view: View, memory: Memory, policy: Policy) -> str:
 def told_of_more(view: View, memory: Memory) -> list[DataSet]:
     """What nodes have told of in this outage that goes beyond the best that is here."""
     source = best(view)
-    return [s for s in told_of(view, memory.cautions.offered) if source is None or beyond(s, source)]
+    return [s for s in view.told_of(memory.cautions.offered) if source is None or beyond(s, source)]
 
 
 def _unread_asides(view: View, memory: Memory, policy: Policy) -> str:
@@ -536,8 +535,9 @@ def _forgotten(view: View, memory: Memory) -> str:
         return ""
     if is_witness(view, memory):
         return f"awaiting {listed(silent)}, who {TWICE}; {or_lost(silent[0], among=len(silent))}"
-    doubt = "it may hold a newer generation that the registry has lost"
-    return f"awaiting {listed(silent)}: {doubt}; or say that it does not: eco recover --lost {silent[0]}"
+    who, which = ("it", "it") if len(silent) == 1 else ("each", silent[0])
+    doubt = f"{who} may hold a newer generation that the registry has lost"
+    return f"awaiting {listed(silent)}: {doubt}; or say that {which} does not: eco recover --lost {silent[0]}"
 
 
 def _unread(view: View, memory: Memory, policy: Policy) -> str:

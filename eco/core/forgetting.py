@@ -14,7 +14,7 @@ from eco.core.breaches import forgetful
 from eco.core.claims import awaited_for, leaderless, missed, or_lost
 from eco.core.decision import Lack
 from eco.core.model import MEMBER, Holding, Stopped
-from eco.core.outsiders import strangers, told_of
+from eco.core.outsiders import strangers
 from eco.core.quorum import majority
 from eco.core.seeding import listed
 from eco.core.view import LOST
@@ -229,7 +229,7 @@ def _awaited(view: View, committed: int, *, patient: bool) -> str:
 def _off_the_record(view: View, memory: Memory) -> str:
     """A learner that has told of more than any log here holds, and is silent."""
     reach = max(view.logs.values(), default=0)
-    told = told_of(view, memory.cautions.offered)
+    told = view.told_of(memory.cautions.offered)
     ours = (s for s in told if s.generation == view.generation and s.place == MEMBER)
     return awaited_for(view, [s for s in ours if s.last_index > reach])
 

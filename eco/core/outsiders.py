@@ -67,11 +67,6 @@ def late_learners(view: View, remembered: Collection[Voter] = ()) -> set[str]:
     return off_their_volumes(view, last_learners(view, remembered)) & _dataless(view)
 
 
-def told_of(view: View, remembered: Collection[DataSet] = ()) -> tuple[DataSet, ...]:
-    """What nodes have said that they hold, as I or a peer have heard it."""
-    return (*remembered, *view.heard)
-
-
 def late_holders(view: View, held: Collection[DataSet]) -> set[str]:
     """The holders that tell of no data, and not of the volume on which this lay, and which may yet be mounted
     there: not one that has gone to another node."""

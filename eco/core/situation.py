@@ -17,7 +17,7 @@ from eco.core.claims import ON_A_SHARE, UNLISTED, copied, electing, leaderless, 
 from eco.core.decision import CHARTER, Memory, Situation
 from eco.core.forgetting import gathering, outvoted
 from eco.core.model import SHUT_OUT, Data, Exit, Holding, Medium, Presence, Running, Stopped, Verdict
-from eco.core.outsiders import strangers, telling, told_of
+from eco.core.outsiders import strangers, telling
 from eco.core.seeding import listed, may_have_served, obstacle_to_birth
 from eco.core.setback import unborn
 from eco.core.sight import Unknown
@@ -363,7 +363,7 @@ def _unclaimed(view: View, memory: Memory) -> str:
 def _outdated(view: View, memory: Memory) -> str:
     """A node has told of a newer generation, and is silent or may lack its volume, while the store fails or has lost
     that charter."""
-    told = told_of(view, memory.cautions.offered)
+    told = view.told_of(memory.cautions.offered)
     for s in newer(view, memory):
         listed_ = view.group is None or view.presence(s.holder) is Presence.PRESENT
         given_up = s.holder in view.named_lost or (view.orders != () and not listed_)

@@ -102,7 +102,7 @@ def vanished(view: View, memory: Memory) -> int:
 
 def newer(view: View, memory: Memory) -> list[DataSet]:
     """What nodes have told of a later generation of this cluster than any that is known, as I or a peer remember."""
-    ours = (s for s in (*memory.cautions.offered, *view.heard) if s.registry_id == view.my_registry != "")
+    ours = (s for s in view.told_of(memory.cautions.offered) if s.registry_id == view.my_registry != "")
     return [s for s in ours if s.generation > view.newest > 0]
 
 

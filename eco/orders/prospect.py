@@ -172,7 +172,8 @@ def forgotten(view: View) -> str:
     if view.registry is None or newest <= (view.charter.number if view.charter else 0):
         return ""
     holders = [r.name for r in _newest_holders(view)]
-    return f"the registry has lost the charter of generation {newest}, of which {listed(holders)} holds data"
+    hold = "holds" if len(holders) == 1 else "hold"
+    return f"the registry has lost the charter of generation {newest}, of which {listed(holders)} {hold} data"
 
 
 def newest_held(view: View) -> int:

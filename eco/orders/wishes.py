@@ -122,7 +122,7 @@ def _lost(view: View, name: str) -> set[tuple[str, str]]:
     in_force = [v for voters in view.voter_sets for v in voters if v.name == name]
     past = [v for voters in (view.registry.past.values() if view.registry else ()) for v in voters if v.name == name]
     awaited = {*outsiders.strangers(view), *outsiders.unmounted(view), *outsiders.late_learners(view), *view.storeless}
-    awaited |= outsiders.late_holders(view, outsiders.told_of(view)) - {v.name for v in in_force}
+    awaited |= outsiders.late_holders(view, view.heard) - {v.name for v in in_force}
     stranger = view.charter is not None and name in awaited
     unknown = {(name, "")} if stranger else set()  # what it may hold, no record tells
     former = (v for _, v in view.former_since(1) if v.name == name and not in_force)

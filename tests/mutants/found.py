@@ -3567,12 +3567,13 @@ FOUND = (
         "(*kept, *listed.values())",
         "tests/sim/test_unlisted_disks.py::test_a_survivor_remembers_them_where_the_store_has_refused_that_record",
     ),
-    mutant(
+    Mutant(
         "found: the stamp of a copy tells that it lies on the share",
-        "eco/core/view/instances.py",
-        " and not _is_a_copy(stamped, _place(self.disk.volume))",
-        "",
-        "tests/sim/test_data_on_a_share.py::test_nor_does_a_copy_whose_node_has_only_the_stamp_to_go_by[knows less]",
+        (
+            Edit("eco/core/view/instances.py", " and not _is_a_copy(stamped, _place(self.disk.volume))", ""),
+            Edit("eco/core/view/instances.py", ' if self.disk.stamp.name == self.o.me else ""', ""),
+        ),
+        ("tests/sim/test_data_on_a_share.py::test_nor_does_a_copy_whose_node_has_only_the_stamp_to_go_by[knows less]",),
     ),
     mutant(
         "found: who has told of more is gone with its instance, although that lies on a share",
@@ -3662,7 +3663,7 @@ FOUND = (
     Mutant(
         "found: images start although a peer has heard of a learner that has more",
         (
-            Edit("eco/core/forgetting.py", "told_of(view, memory.cautions.offered)", "memory.cautions.offered"),
+            Edit("eco/core/forgetting.py", "view.told_of(memory.cautions.offered)", "memory.cautions.offered"),
             Edit("eco/core/cautions.py", "*kept, *hearsay, ", "*kept, "),
         ),
         ("tests/sim/test_sources_that_blink.py::test_so_do_those_that_have_only_a_peers_word_for_it",),
@@ -3800,6 +3801,13 @@ FOUND = (
         "not report.holding.is_something and roleless",
         "report.holding is Holding.LATE and roleless",
         "tests/sim/test_copied_stores.py::test_they_are_still_awaited_while_that_store_is_down[looks empty]",
+    ),
+    mutant(
+        "found: what the store had is forgotten as soon as it looks empty, which an interlude shows",
+        "eco/core/cautions.py",
+        "return told.stored\n",
+        'return ""\n',
+        "tests/sim/test_interludes.py::test_no_interlude_has_an_empty_cluster_born_in_place_of_one_that_waits",
     ),
     mutant(
         "found: a log that grows is told as it was a look ago",

@@ -287,7 +287,7 @@ class Director:
             await asyncio.sleep(MOMENT)
 
     def has_overtaken(self, fault: Exception) -> bool:
-        """Whether the story ends with no verdict, or waits for a moment that is past, or beside a cluster that serves."""
+        """Whether the story ends with no verdict, or has waited for a moment only, or beside a cluster that serves."""
         late = re.match(r"I10: after (\d+) s", str(fault))
         futile = late is not None and (self.served or int(late[1]) < WELL)
         return bool(self.played) and (futile or not isinstance(fault, Violation))

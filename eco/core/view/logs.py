@@ -80,10 +80,14 @@ class Logs(Rosters):
         told = (replace(s, witness=name) for name, s in said if is_person or not s.witness)
         return () if self.quorum_seen else tuple(s for s in told if not self.is_another(s.registry_id))
 
+    def told_of(self, remembered: Collection[DataSet]) -> tuple[DataSet, ...]:
+        """What nodes have said that they hold, as I or a peer have heard it."""
+        return (*remembered, *self.heard)
+
     def heard_of(self, generation: int, cluster_id: Id, remembered: Collection[DataSet] = ()) -> int:
         """The highest raft index that those call committed in this generation and cluster: a store that was rolled back
         gives a number twice. A peer needs no data to tell it."""
-        theirs = (s for s in (*remembered, *self.heard) if s.generation == generation and s.cluster_id == cluster_id)
+        theirs = (s for s in self.told_of(remembered) if s.generation == generation and s.cluster_id == cluster_id)
         return max((s.committed for s in theirs), default=0)
 
     def committed_by(self, report: Report) -> int:
