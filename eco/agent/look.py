@@ -103,8 +103,8 @@ class Looker:
     _outgrown: int = 0
     """The process id of an etcd that has answered, or serves and turns me away. So it has had a leader, and its log
     goes further than was read."""
-    _untold: int = 0
-    """That of an etcd that ran before I did, and whose log gave nothing, or has not stood still."""
+    _unread: int = 0
+    """That of an etcd that ran before I did, and of whose log I tell nothing."""
     _voters: dict[Id, tuple[str, ...]] = field(default_factory=dict)
     """Their peer URLs, as that etcd has last listed them: where it is slow for a look, those of its start are stale."""
     _stamped: Disk | None = field(default=None, repr=False)
@@ -153,8 +153,8 @@ class Looker:
         served = serves or isinstance(theirs, Known)
         if served:
             self.end()  # a cluster that serves takes snapshots, which no listing of before has
-        elif running and not loose and isinstance(disk, Known):
-            disk = await self._glimpse(disk.value)
+        if running and not loose and isinstance(disk, Known):
+            disk = await self._glimpse(disk.value, served=served)
         heard = {self.world.me, *(name for name, sight in peers.items() if isinstance(sight, Known))}
         if not served and (unlisted := omitted(registry, group, heard)):
             peers |= await answering(self.world.peers, unlisted, group, deadline)
@@ -201,21 +201,23 @@ class Looker:
             return not self.world.data.is_there()
         return False
 
-    async def _glimpse(self, disk: Disk) -> Sight[Disk]:
+    async def _glimpse(self, disk: Disk, *, served: bool) -> Sight[Disk]:
         """The disk with the log of an etcd that ran before I did, and answers nothing, as until it has had a leader:
-        others decide by how far it reaches. One that grows has a leader, and no reading of it stays true."""
+        others decide by how far it reaches. No reading stays true of one that grows, or beside a cluster that serves;
+        and one that gives nothing may take long every time."""
         process = self.world.child.look()
-        if not (isinstance(process, Running) and process.adopted) or process.pid in {self._outgrown, self._untold}:
+        if not (isinstance(process, Running) and process.adopted) or process.pid in {self._outgrown, self._unread}:
             return Known(disk)
-        try:
-            await self._reading(self.world.data.glimpse)
-        except Unavailable:
-            return Known(disk)
+        if not served:
+            with suppress(Unavailable):
+                await self._reading(self.world.data.glimpse)
         read = self.look_at_disk()
-        if isinstance(read, Known) and (not read.value.last_index or disk.last_index not in {0, read.value.last_index}):
-            self._untold = process.pid
-            return self.look_at_disk()
-        return read
+        reach = read.value.last_index if isinstance(read, Known) else 0
+        grows = disk.last_index not in {0, reach}
+        if reach and not (grows or served):
+            return read
+        self._unread = process.pid
+        return self.look_at_disk()
 
     async def _recognise(self, disk: Disk) -> None:
         """What etcd died of, and what gave nothing, is not true of data that a person has put in its place."""
@@ -272,7 +274,7 @@ class Looker:
             self._stamped = None
             return Known(disk)
         disk = self._restamped(disk)
-        if process.pid in {self._outgrown, self._untold}:
+        if process.pid in {self._outgrown, self._unread}:
             voters = self._voters or disk.peer_urls
             disk = replace(disk, last_term=0, last_index=0, committed=0, entry=None, peer_urls=voters)
         return Known(disk)

@@ -71,8 +71,9 @@ def forgetful(view: View, also: frozenset[Id] = frozenset()) -> str:
     lead: a learner, a damaged disk, or a copy on another node. An only voter that runs leads, and its log has grown
     since it was read, whether its agent has heard of that or not."""
     told = view.mine.mine.raft_index if view.mine is not None else 0  # by an etcd that was never off
-    short = view.short_of(max(view.surely_committed, told))
     holdings = {r.member_id: r.holding for r in view.kin} | {view.my_id: view.holding}
+    stopped = {member for member, holding in holdings.items() if holding is not Holding.RUNNING}
+    short = view.short_of(view.surely_committed) | (view.short_of(told) & stopped)  # others may be a look behind it
     for voters in view.voter_sets:
         if [holdings.get(v.member_id) for v in voters] == [Holding.RUNNING]:
             continue

@@ -43,6 +43,7 @@ def cautioned(view: View, memory: Memory, policy: Policy) -> Cautions:
         outdone=_outdone(view, told),
         outvoted=_outvoted(view, memory, policy),
         committed=_committed(view, memory),
+        set_back=_set_back(view, memory),
         traced=_traced(view, told),
     )
 
@@ -93,8 +94,10 @@ def _offered(view: View, told: Cautions) -> tuple[DataSet, ...]:
 
 def _at_least(held: DataSet, before: tuple[DataSet, ...]) -> DataSet:
     """A log whose etcd has not said in time how long it is reaches as far as it did."""
+    if held.place != MEMBER or held.last_index:
+        return held
     same = (s for s in before if (s.holder, s.place, s.incarnation) == (held.holder, MEMBER, held.incarnation))
-    known = next((s for s in same if held.place == MEMBER and not held.last_index), held)
+    known = next(same, held)
     return replace(held, last_term=known.last_term, last_index=known.last_index, committed=known.committed)
 
 
@@ -165,6 +168,14 @@ def _committed(view: View, memory: Memory) -> tuple[int, int]:
     if view.quorum_seen:
         return 0, 0
     return (view.generation, forgetting.heard_committed(view, memory)) if view.generation else memory.cautions.committed
+
+
+def _set_back(view: View, memory: Memory) -> bool:
+    """A log that can be read speaks for itself."""
+    if view.quorum_seen:
+        return False
+    short = view.reverted | view.short_of(forgetting.ever_committed(view, memory))
+    return view.my_id in short if view.my_id in view.logs else memory.cautions.set_back
 
 
 def _traced(view: View, told: Cautions) -> int:

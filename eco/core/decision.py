@@ -84,6 +84,9 @@ class Cautions(Struct, frozen=True):
     """Why they had me leave it to others to start, as disks were set back or copied; until a quorum serves."""
     committed: tuple[int, int] = (0, 0)
     """The generation of my data, and the highest index that was called committed since a quorum was seen to serve."""
+    set_back: bool = False
+    """My disk was seen to be set back, or my log to lack what was committed, and no quorum has served since: the next
+    agent may be unable to read a running log."""
     traced: int = 0
     """The newest generation that the store had traces of, where that is later than any with a charter or a disk."""
 

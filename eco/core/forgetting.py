@@ -104,11 +104,11 @@ def _most_lack(view: View, voters: tuple[Voter, ...], committed: int) -> bool:
 def _others_may_run(view: View, memory: Memory, voters: tuple[Voter, ...], committed: int) -> bool:
     """Whether I am of a majority that lacks something, with those that have told so and tell no more: they may run.
     Beside a voter that runs, and is not known to lack anything, their turn is mine: it needs my vote."""
-    runs = {r.member_id for r in view.kin if r.holding is Holding.RUNNING} - view.short_of(committed)
+    runs = {r.member_id for r in view.kin if r.holding is Holding.RUNNING} - view.short_of(committed) - _untold(view)
     if any(v.member_id in runs for v in voters):
         return False
     logs = (s for s in memory.cautions.offered if s.generation == view.generation)
-    told = {s.member_id for s in logs if 0 < s.last_index < committed} - view.logs.keys()
+    told = ({s.member_id for s in logs if 0 < s.last_index < committed} - view.logs.keys()) | _untold(view)
     silent = {v.member_id for v in voters if v.member_id in told and view.evidence(v) not in LOST}
     short = view.short_of(committed) | silent
     return bool(silent) and view.my_id in short and sum(v.member_id in short for v in voters) >= majority(len(voters))
@@ -141,20 +141,26 @@ def _may_start(view: View, voters: tuple[Voter, ...], committed: int, *, early: 
     Nor who was set back, and is not needed, or hears too few for a quorum: the silent may be images that run.
     """
     reach, peers = view.logs, _peers(view)
-    runs = {r.member_id for r in peers if r.holding is Holding.RUNNING}
+    untold = _untold(view)
+    runs = {r.member_id for r in peers if r.holding is Holding.RUNNING} | untold
     paused = {r.member_id for r in _paused(view)}
     back = _spare(view, voters, runs, paused)
     if view.my_id in back:
         return False
     left = [v for v in voters if view.evidence(v) not in LOST]
     apart = view.my_id in view.reverted and sum(v.member_id in reach for v in left) < majority(len(voters))
-    heard = [v for v in left if v.member_id in reach or early or apart]
+    heard = [v for v in left if v.member_id in reach.keys() | untold or early or apart]
     lacking = [v for v in heard if reach.get(v.member_id, 0) < committed and v.member_id not in paused | (back - runs)]
     known = any(view.reached(v.member_id, view.generation) for v in voters)
     most = sum(v.member_id not in view.grown for v in lacking) >= majority(len(voters))  # of intact disks never
-    if known and not most and not view.reverted.intersection(v.member_id for v in lacking):
+    if known and not most and not (view.reverted | untold).intersection(v.member_id for v in lacking):
         return True
     return _is_early(view, voters, lacking)
+
+
+def _untold(view: View) -> set[Id]:
+    """Those whose etcd was running when their agent began, on a log that lacked something and cannot be read."""
+    return {r.member_id for r in view.kin if r.holding is Holding.RUNNING and not r.last_index and r.set_back}
 
 
 def _spare(view: View, voters: tuple[Voter, ...], runs: set[Id], paused: set[Id]) -> frozenset[Id]:
@@ -177,7 +183,7 @@ def _is_early(view: View, voters: tuple[Voter, ...], lacking: list[Voter]) -> bo
     Where two sets may be in force, they have to choose the same: an odd one prefers who is in
     both, and an even one, which may have room for one more than the odd one beside it, who is only in this.
     """
-    runs = {r.member_id for r in _peers(view) if r.holding is Holding.RUNNING}
+    runs = {r.member_id for r in _peers(view) if r.holding is Holding.RUNNING} | _untold(view)
     both, even = set.intersection(*({v.member_id for v in each} for each in view.known_sets)), len(voters) % 2 == 0
 
     def rank(v: Voter) -> tuple[bool, bool, bool, str]:

@@ -1008,6 +1008,8 @@ class Report(Struct, frozen=True):
     """Where it sees etcd's data one level off `member/`: no first generation is founded beside that."""
     ever_committed: int = 0
     """The highest raft index of the newest generation that it has heard called committed in this outage."""
+    set_back: bool = False
+    """Its disk was seen to be set back in this outage, or its log to lack what was committed."""
     heard: tuple[DataSet, ...] = ()
     """What its peers have told it that they hold (`cautions.passed_on`): others may not reach them."""
     last_learners: tuple[Voter, ...] = ()

@@ -195,7 +195,8 @@ class EtcdDirectory:
         )
 
     def glimpse(self) -> None:
-        """As `DataDirectory.glimpse`."""
+        """As `DataDirectory.glimpse`. The files are read as if etcd were off, without a lock: one without a leader
+        hardly writes. Of another a state may be seen that never was, or a database ahead of its log."""
         data, _ = self._holdings.look(running=False, whole=False)
         if data is not Data.PRESENT:
             self._holdings.forget()

@@ -313,6 +313,7 @@ def _report(o: Observation, d: Decision, holding: Holding, *, volume: str, waiti
         stored="" if holding.is_something else told.stored,
         misplaced=disk.misplaced if disk else "",
         ever_committed=told.committed[1] if told.committed[0] == view.newest else 0,
+        set_back=told.set_back,
         heard=passed_on(view, told),
         last_learners=told.last_learners,
         suspects=o.upkeep.suspects,

@@ -221,6 +221,27 @@ async def test_a_plain_etcds_data_is_read_as_etcd_would(
     assert data.look(running=True).damage == ""
 
 
+async def test_a_glimpse_reads_the_data_of_an_etcd_that_runs_and_keeps_nothing_unsound(
+    etcd_binaries: Binaries, addresses: Addresses, data: EtcdDirectory
+) -> None:
+    server = Server(etcd_binaries.etcd, "a", addresses.fresh(), data.path)
+    client = EtcdClient()
+    async with serving([server], client):
+        status = await client.status(server.urls)
+        data.glimpse()
+        sound = data.look(running=True)
+        with next((data.path / "member" / "wal").glob("*.wal")).open("r+b") as segment:
+            byte = os.pread(segment.fileno(), 1, 60)[0]
+            os.pwrite(segment.fileno(), bytes([byte ^ 0xFF]), 60)
+        data.glimpse()
+        unsound = data.look(running=True)
+        assert await client.readable(server.urls)
+
+    assert (sound.member_id, sound.last_term) == (status.member_id, status.term)
+    assert sound.last_index >= status.raft_index
+    assert (unsound.data, unsound.damage, unsound.last_index) == (Data.PRESENT, "", 0)
+
+
 def test_an_etcd_that_died_before_it_had_a_log_leaves_no_data(
     etcd_binaries: Binaries, addresses: Addresses, data: EtcdDirectory
 ) -> None:

@@ -1973,8 +1973,8 @@ FOUND = (
     mutant(
         "found: a copy's word alone begins a recovery",
         "eco/core/breaches.py",
-        "max(view.surely_committed, told)",
-        "max(view.committed, told)",
+        "view.short_of(view.surely_committed)",
+        "view.short_of(view.committed)",
         "tests/sim/test_copied_disks.py::test_a_copy_that_has_gone_further_in_a_drill_is_not_recovered_from_unasked",
     ),
     mutant(
@@ -3754,10 +3754,31 @@ FOUND = (
     ),
     mutant(
         "found: an image takes the turn of one whose new agent cannot read its log",
+        "eco/core/cautions.py",
+        "return view.my_id in short if view.my_id in view.logs else memory.cautions.set_back",
+        "return False",
+        "tests/sim/test_who_had_come_how_far.py"
+        "::test_who_lags_does_not_join_an_image_whose_agent_was_restarted[walpb: crc mismatch]",
+    ),
+    mutant(
+        "found: what was read of a running log is told on beside a quorum",
         "eco/agent/look.py",
-        "elif running and not loose and isinstance(disk, Known):",
-        "elif False:",
-        f"{BLINK}nor_without_store_and_provider[a new agent]",
+        "not (grows or served)",
+        "not grows",
+        "tests/sim/test_mute_etcds.py::test_what_was_read_is_not_told_on_beside_a_quorum",
+    ),
+    mutant(
+        "found: a learner holds its index against reports that are a look old",
+        "eco/core/breaches.py",
+        "(view.short_of(told) & stopped)",
+        "view.short_of(told)",
+        "tests/sim/test_mute_etcds.py::test_nor_does_a_learner_freeze_that_hears_of_a_write_before_they_have_looked_again[0]",
+    ),
+    mutant(
+        "found: a new agent does not read the log of an etcd that runs",
+        "eco/agent/look.py",
+        "if running and not loose and isinstance(disk, Known):",
+        "if False:",
         "tests/sim/test_mute_etcds.py::test_images_await_a_learner_that_has_everything_and_a_new_agent",
     ),
     mutant(
@@ -3777,8 +3798,8 @@ FOUND = (
     mutant(
         "found: a report that an etcd was too slow for takes back how far its log reaches",
         "eco/core/cautions.py",
-        "held.place == MEMBER and not held.last_index",
-        "False",
+        "held.place != MEMBER or held.last_index",
+        "True",
         "tests/sim/test_mute_etcds.py::test_a_learner_whose_etcd_is_slow_at_the_last_look_takes_nothing_back",
     ),
     mutant(
@@ -3812,7 +3833,7 @@ FOUND = (
     mutant(
         "found: a log that grows is told as it was a look ago",
         "eco/agent/look.py",
-        "disk.last_index not in {0, read.value.last_index}",
+        "disk.last_index not in {0, reach}",
         "False",
         "tests/sim/test_mute_etcds.py::test_agents_that_cannot_ask_their_etcds_tell_nothing_of_logs_that_grow",
     ),

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, NoReturn
+from typing import TYPE_CHECKING
 
 import pytest
 
@@ -18,11 +18,23 @@ from tests.sim.test_set_back import OFTEN, power_cycled
 from tests.sim.test_who_had_come_how_far import serves
 
 if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from eco.sim.etcd import Cluster, Process
     from eco.sim.stage import Stage
 
 
-async def refused(*_: object) -> NoReturn:
-    raise Unavailable("tls: bad certificate")
+def deafen(patch: pytest.MonkeyPatch, names: str) -> None:
+    """No agent can ask the etcds of these machines."""
+    plain = StageEtcd._answering
+
+    async def answering(api: StageEtcd, urls: Sequence[str]) -> tuple[Cluster, Process]:
+        cluster, process = await plain(api, urls)
+        if process.machine in names:
+            raise Unavailable("tls: bad certificate")
+        return cluster, process
+
+    patch.setattr(StageEtcd, "_answering", answering)
 
 
 async def new_agent(stage: Stage, name: str) -> None:
@@ -86,7 +98,7 @@ def test_agents_that_cannot_ask_their_etcds_tell_nothing_of_logs_that_grow(monke
     async def story(stage: Stage) -> None:
         await lasting_learner(stage)
         await stage.for_seconds(20)
-        monkeypatch.setattr(StageEtcd, "_answering", refused)
+        deafen(monkeypatch, "abcd")
 
         for name in "abcd":
             await new_agent(stage, name)
@@ -96,6 +108,46 @@ def test_agents_that_cannot_ask_their_etcds_tell_nothing_of_logs_that_grow(monke
         assert [r.last_index for r in view_of(await looked(stage, "a")).reports.values()] == [0] * 4
         assert serves(stage)
         assert generations(stage) == [1]
+
+    told("abc", story)
+
+
+@pytest.mark.parametrize("throw", range(4))
+def test_nor_does_a_learner_freeze_that_hears_of_a_write_before_they_have_looked_again(
+    monkeypatch: pytest.MonkeyPatch, throw: int
+) -> None:
+    async def story(stage: Stage) -> None:
+        learner = await lasting_learner(stage)
+        await stage.for_seconds(20)
+        deafen(monkeypatch, "abc")
+        stage.store.recover()
+        running = learner.process
+
+        with monkeypatch.context() as idle:
+            idle.setattr("eco.sim.etcd.WRITES", 0.0)
+            for machine in stage.machines.values():
+                machine.kill_agent()
+            await stage.for_seconds(90)
+        await stage.for_seconds(60)
+
+        assert learner.process is running
+        assert list(stage.judge.charters) == [1]
+
+    told("abc", story, throw=throw)
+
+
+def test_what_was_read_is_not_told_on_beside_a_quorum(monkeypatch: pytest.MonkeyPatch) -> None:
+    async def story(stage: Stage) -> None:
+        monkeypatch.setattr("eco.sim.etcd.WRITES", 0.0)
+        deafen(monkeypatch, "a")
+        with monkeypatch.context() as patch:
+            deafen(patch, "bc")
+            await new_agent(stage, "a")
+            assert view_of(await looked(stage, "b")).reports["a"].last_index
+
+        await stage.for_seconds(10)
+
+        assert not view_of(await looked(stage, "b")).reports["a"].last_index
 
     told("abc", story)
 
@@ -115,7 +167,7 @@ def test_a_learner_whose_etcd_is_slow_at_the_last_look_takes_nothing_back() -> N
         on(stage, "a")
         await stage.for_seconds(20)
         with pytest.MonkeyPatch.context() as patch:
-            patch.setattr(StageEtcd, "_answering", refused)
+            deafen(patch, "d")
             await stage.for_seconds(8)
             isolate(stage, "d")
 

@@ -290,8 +290,9 @@ def test_nothing_is_lost_where_the_only_whole_log_has_led_although_its_agent_was
     told("abc", story)
 
 
-def test_who_lags_does_not_join_an_image_whose_agent_was_restarted() -> None:
-    """The new agent cannot read the log of the etcd that runs."""
+@pytest.mark.parametrize("damage", ["walpb: crc mismatch", ""])
+def test_who_lags_does_not_join_an_image_whose_agent_was_restarted(damage: str) -> None:
+    """Also where the new agent can make nothing of the log of the etcd that runs."""
 
     async def story(stage: Stage) -> None:
         await stage.for_seconds(30)
@@ -304,6 +305,9 @@ def test_who_lags_does_not_join_an_image_whose_agent_was_restarted() -> None:
         one_image(stage.machines["a"], before)
         on(stage, "a")
         await stage.for_seconds(400)
+        files = stage.machines["a"].volume.files
+        assert files is not None
+        files.damage = damage
         stage.machines["a"].kill_agent()
         await stage.for_seconds(20)
 

@@ -168,7 +168,7 @@ class Generations(Serving):
         if self.registry is None or self.disk is None:
             return None
         cluster_id = self.disk.cluster_id or self.disk.stamp.cluster_id
-        unread = not cluster_id and self.disk.data is not Data.ABSENT  # no log is read while etcd runs
+        unread = not cluster_id and self.disk.data is not Data.ABSENT  # of an etcd that ran before my agent did
         if (self.covered or unread) and self.mine is not None:
             cluster_id = self.mine.mine.cluster_id
         for charter in reversed(self.registry.charters):
