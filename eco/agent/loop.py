@@ -272,7 +272,8 @@ class Loop:
         decision = ticked.decision
         if isinstance(decision.step, IRREVERSIBLE):
             began = self.world.now()
-            o = self._heeding(await self.looker.look(self.intent))
+            # Peers that fail at the same step would wake each other without end.
+            o = self._heeding(await self.looker.look(self.intent, urgent=not self._failures))
             ticked = self._tick(o)
             again = ticked.decision
             self.memory = again.memory  # of a quorum that was seen just now, say

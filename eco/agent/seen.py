@@ -18,7 +18,7 @@ T = TypeVar("T")
 def known(sight: Sight[T], what: str) -> T:
     """The fact. Raises `Unavailable`, naming it, when it is not known."""
     if not isinstance(sight, Known):
-        raise Unavailable(f"the {what} cannot be seen any more")
+        raise Unavailable(f"the {what} cannot be seen any more: {sight.because}")
     return sight.value
 
 

@@ -31,6 +31,7 @@ def cautioned(view: View, memory: Memory, policy: Policy) -> Cautions:
     told = memory.cautions
     return Cautions(
         stored=_stored(view, told),
+        sighted=view.charter is None and (told.sighted or (view.registry is not None and view.registry.sighted)),
         has_data=_has_data(view, told),
         last_learners=_last_learners(view, told),
         offered=_offered(view, told),

@@ -59,6 +59,8 @@ class Cautions(Struct, frozen=True):
 
     stored: str = ""
     """What the store was seen to have of a cluster, in words: its newest charter, else snapshots or other records."""
+    sighted: bool = False
+    """The store has told of data that no charter names, and has had no charter since."""
     has_data: bool = False
     """Data of mine may lie somewhere: by the records as they were last read, or by what my directory has held since."""
     last_learners: tuple[Voter, ...] = ()

@@ -55,7 +55,8 @@ def birth(view: View, memory: Memory, policy: Policy) -> Step:
 def _given_up(view: View, memory: Memory) -> Loss | None:
     """What an empty cluster loses: all of a generation that may have served, or of one whose charter is gone."""
     recorded = view.registry is not None and (view.registry.alive.counter > 0 or view.registry.sighted)
-    traces = recorded or memory.cautions.stored or view.asides or any(r.stored for r in view.reports.values())
+    told = memory.cautions
+    traces = recorded or told.stored or told.sighted or view.asides or any(r.stored for r in view.reports.values())
     if not (may_have_served(view) if view.charter else traces):
         return None
     earlier = f"generation {view.newest}" if view.charter else "the earlier cluster"
@@ -82,7 +83,7 @@ def obstacle_to_birth(view: View, memory: Memory, policy: Policy) -> str:
         or _left_behind(view)
         or _unseen_greeting(view)
         or _seen_by_peers(view)
-        or _left_over(view)
+        or _left_over(view, memory)
         or _left_out(view, memory)
         or _unasked(view, policy)
     )
@@ -219,13 +220,15 @@ def _misplaced(view: View) -> str:
     return next((f"{said}, where it is not read: {PUT_RIGHT}" for said in found), "")
 
 
-def _left_over(view: View) -> str:
+def _left_over(view: View, memory: Memory) -> str:
     """Data that was set aside tells of an earlier life, of which a wrong store or an empty mount point does not; so
     does data that an agent has seen, and that was never registered."""
     if view.registry is None or not view.store_is_empty or view.may_begin_empty:
         return ""
     if view.registry.sighted and not view.asides:
         return f"{SIGHTED}: mount the disks that hold it, or put a snapshot of it into the store; {ANEW}"
+    if memory.cautions.sighted and not view.asides:
+        return f"the store had {SIGHTING}, which told of a node with data, and has none now: mount it; {ANEW}"
     found = (f"eco/old/{aside.place} of {aside.holder} holds data of an earlier cluster" for aside in view.asides)
     return next((f"{said}, and the store has none: mount it, or correct eco.snapshot; {ANEW}" for said in found), "")
 

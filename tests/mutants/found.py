@@ -1811,7 +1811,7 @@ FOUND = (
     mutant(
         "found: an empty cluster is born beside old data",
         "eco/core/seeding.py",
-        "        or _left_over(view)\n",
+        "        or _left_over(view, memory)\n",
         "",
         "tests/core/test_recovery_traces.py::test_old_data_is_not_passed_over_where_the_store_has_no_charter",
     ),
@@ -3829,6 +3829,21 @@ FOUND = (
         "return told.stored\n",
         'return ""\n',
         "tests/sim/test_interludes.py::test_no_interlude_has_an_empty_cluster_born_in_place_of_one_that_waits",
+    ),
+    mutant(
+        "found: a store that looks empty takes back that data was seen",
+        "eco/core/cautions.py",
+        "(told.sighted or ",
+        "(False or ",
+        "tests/sim/test_unregistered_clusters.py::test_a_store_that_looks_empty_does_not_take_back_that_data_was_seen",
+    ),
+    mutant(
+        "found: agents that fail at the same step wake each other",
+        "eco/agent/loop.py",
+        "urgent=not self._failures",
+        "urgent=True",
+        "tests/sim/test_unregistered_clusters.py"
+        "::test_agents_that_fail_to_register_it_do_not_wake_each_other_for_the_next_try",
     ),
     mutant(
         "found: a log that grows is told as it was a look ago",

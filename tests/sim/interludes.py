@@ -45,6 +45,9 @@ SETTLED = 30.0
 MOST = 2
 """Interludes in one story."""
 LIMITS = {
+    "test_the_longest_log_leads_although_it_does_not_know_what_was_committed": "it is late (decision 41)",
+    "test_an_image_of_when_it_was_alone_awaits_what_is_late_beside_the_store": "the store is away (decision 41)",
+    "test_the_network_is_up_a_moment_after_the_agents": "the store is away (decision 41)",
     "test_a_database_that_comes_while_a_hindered_lender_is_awaited_is_tried": "a new agent awaits who is paused",
     "test_images_that_hear_each_other_wait_for_a_store_that_is_late": "the store is away (decision 41)",
     "test_an_image_of_when_it_was_alone_is_not_started_while_the_store_is_away": "the store is away (decision 41)",
@@ -272,8 +275,9 @@ class Director:
         """Whether a cluster served when the last wait ended."""
 
     def is_due(self, stage: Stage) -> bool:
-        """Not where time alone may cost writes, nor once a person has overruled the agents."""
-        quiet = bool(stage.clusters) and not serves(stage)
+        """Not where time alone may cost writes, as in a stop, nor once a person has overruled the agents."""
+        stops = any(m.agent is not None and m.agent is m.asked_to_stop for m in stage.machines.values())
+        quiet = bool(stage.clusters) and not serves(stage) and not stops
         return quiet and stage.policy.recovery_waits and not stage.judge.obeying and len(self.played) < MOST
 
     async def interlude(self, stage: Stage, over: Callable[[Stage], bool] = lambda _: False) -> None:

@@ -8,9 +8,10 @@ import pytest
 
 from eco.core.model import Order
 from eco.sim.stage import Stage, healthy
-from tests.sim.stories import LONG, WELL, told, wipe
+from tests.sim.stories import LONG, WELL, start_all, told, wipe, wipe_all
 from tests.sim.test_copied_stores import take_out
 from tests.sim.test_data_that_is_put_right import rescued
+from tests.sim.test_restored_stores import recover
 from tests.sim.test_traces_of_births import forget_eco
 
 if TYPE_CHECKING:
@@ -40,6 +41,43 @@ def with_data_that_was_set_aside(stage: Stage) -> None:
     for machine in stage.machines.values():
         wipe(machine)
     stage.machines["b"].volume.asides[old.data.place] = old
+
+
+def test_agents_that_fail_to_register_it_do_not_wake_each_other_for_the_next_try() -> None:
+    """Each try is written to the journal, on etcd's disk."""
+
+    async def story(stage: Stage) -> None:
+        without_a_provider(stage)
+        start_all(stage)
+        await stage.for_seconds(120)
+
+        tries = [event for event in stage.trace.of("a") if event.what.startswith("Adopt: failed")]
+        assert 10 < len(tries) < 50
+        stage.provider.heal()
+        await stage.until(healthy("abc"), 60, "registered")
+
+    told("abc", story)
+
+
+def test_a_store_that_looks_empty_does_not_take_back_that_data_was_seen() -> None:
+    async def story(stage: Stage) -> None:
+        without_a_provider(stage)
+        start_all(stage)
+        await stage.for_seconds(60)
+        wipe_all(stage)
+        stage.provider.heal()
+        await stage.for_seconds(30)
+
+        stage.store.objects = {}
+        await stage.for_seconds(LONG)
+
+        assert not stage.judge.charters
+        stage.judge.obeying = True
+        await recover(stage, "a", accept_data_loss=True)
+        await stage.until(healthy("abc"), WELL, "begun anew, as ordered")
+        assert stage.judge.charters[1].loss is not None
+
+    told("abc", story, loses=True)
 
 
 @pytest.mark.parametrize(
