@@ -16,6 +16,8 @@ ABROAD = "tests/sim/test_another_clusters_store.py::test_"
 MISTAKES = "tests/sim/test_human_mistakes.py::test_"
 UNRECORDED = "tests/sim/test_members_off_the_record.py::test_"
 BLINK = "tests/sim/test_sources_that_blink.py::test_"
+UNREAD = Edit("eco/agent/look.py", "if running and not loose and isinstance(disk, Known):", "if False:")
+"""A new agent cannot read the files of an etcd that runs."""
 GIVES_UP = f"{BLINK}an_order_that_gives_up_a_newer_generation_says_so_and_starts_no_image"
 
 NEVER_SERVED = (
@@ -883,12 +885,13 @@ FOUND = (
         "s.holder not in view.reports",
         "tests/sim/test_sources_that_blink.py::test_images_stay_off_when_the_peer_that_told_of_a_newer_generation_lacks_its_volume",
     ),
-    mutant(
+    Mutant(
         "found: a provider that fails lists nobody",
-        "eco/core/situation.py",
-        "listed_ = view.group is None or ",
-        "listed_ = ",
-        "tests/sim/test_sources_that_blink.py::test_a_provider_that_fails_makes_no_plain_order_give_up_who_told_of_a_newer_generation",
+        (
+            Edit("eco/core/situation.py", "listed_ = view.group is None or ", "listed_ = "),
+            Edit("eco/core/situation.py", " or _newer_given_up(view, memory)", ""),
+        ),
+        (f"{BLINK}a_provider_that_fails_makes_no_plain_order_give_up_who_told_of_a_newer_generation",),
     ),
     Mutant(
         "found: images that hear too few both start",
@@ -3267,19 +3270,26 @@ FOUND = (
         "and view.adrift",
         "tests/core/test_long_elections.py::test_a_stop_awaits_that_snapshot_through_a_look_without_an_answer_but_not_for_ever",
     ),
-    mutant(
+    Mutant(
         "found: a new agent goes by the address on record",
-        "eco/core/view/members.py",
-        "peer_urls.get(self.my_id, noted)",
-        "peer_urls.get(self.my_id, ())",
-        "tests/sim/test_traces_of_recoveries.py::test_a_move_that_is_on_no_record_is_no_reason_to_freeze_for_agents_that_begin_while_no_etcd_answers",
+        (Edit("eco/core/view/members.py", "peer_urls.get(self.my_id, noted)", "peer_urls.get(self.my_id, ())"), UNREAD),
+        (
+            "tests/sim/test_traces_of_recoveries.py::test_a_move_that_is_on_no_record_is_no_reason_to_freeze_for_agents_that_begin_while_no_etcd_answers",
+        ),
     ),
-    mutant(
+    Mutant(
         "found: a new agent goes by an address that was noted only while etcd served",
-        "eco/agent/chores.py",
-        "known_at=view.known_at or then.known_at",
-        "known_at=view.known_at if view.serving else then.known_at",
-        "tests/sim/test_traces_of_recoveries.py::test_who_is_back_where_the_records_have_it_and_etcd_does_not_is_out_of_reach_for_a_new_agent",
+        (
+            Edit(
+                "eco/agent/chores.py",
+                "known_at=view.known_at or then.known_at",
+                "known_at=view.known_at if view.serving else then.known_at",
+            ),
+            UNREAD,
+        ),
+        (
+            "tests/sim/test_traces_of_recoveries.py::test_who_is_back_where_the_records_have_it_and_etcd_does_not_is_out_of_reach_for_a_new_agent",
+        ),
     ),
     mutant(
         "found: an upgrade awaits a snapshot that is never taken",

@@ -172,9 +172,12 @@ def test_a_learner_whose_etcd_is_slow_at_the_last_look_takes_nothing_back() -> N
             isolate(stage, "d")
 
         on(stage, "bc")
+        await stage.for_seconds(1)
+        stage.provider.down = True
         await stage.for_seconds(LONG)
 
         assert not serves(stage)
+        stage.provider.heal()
         stage.network.heal()
         await stage.until(serves, WELL, "it goes on")
 
