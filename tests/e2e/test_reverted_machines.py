@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import shutil
 from contextlib import suppress
+from itertools import permutations
 from typing import TYPE_CHECKING
 
 import pytest
@@ -60,6 +61,19 @@ def write_and_revert(fleet: Fleet, nodes: Iterable[Node]) -> None:
         revert(node)
 
 
+def boot_images(fleet: Fleet) -> tuple[Node, Node]:
+    """Of a and b, the one whose etcd runs and the one that awaits c: which is which goes by what the records know."""
+
+    def settled() -> tuple[Node, Node] | None:
+        pairs = permutations((fleet["a"], fleet["b"]))
+        return next(
+            ((r, w) for r, w in pairs if r.situation == "WAITING_FOR_QUORUM" and "awaiting c," in w.because), None
+        )
+
+    fleet.start("a", "b")
+    return eventually(settled, BEGINS, "one runs, and the other waits for c", explain=fleet.picture)
+
+
 def test_a_survivor_of_reverted_machines_keeps_what_came_since_and_nothing_of_before(
     new_fleet: Callable[..., Fleet],
 ) -> None:
@@ -87,8 +101,7 @@ def test_two_machines_from_images_do_not_forget_what_the_third_one_has(new_fleet
     fleet = imaged(new_fleet(extra=QUICK))
     write_and_revert(fleet, [fleet["a"], fleet["b"]])
 
-    fleet.start("a", "b")
-    eventually(lambda: "awaiting c" in fleet["b"].because, BEGINS, "b waits for c", explain=fleet.picture)
+    boot_images(fleet)
     fleet.start("c")
 
     fleet.healthy(WELL)
@@ -225,19 +238,16 @@ def test_an_image_keeps_its_turn_when_its_agent_begins_anew_and_knows_nothing(ne
     """Its etcd has had no leader, and answers nothing. Beside it the other image would start, and elect."""
     fleet = imaged(new_fleet(extra=QUICK))
     write_and_revert(fleet, [fleet["a"], fleet["b"]])
-    fleet.start("a", "b")
-    eventually(lambda: "awaiting c" in fleet["b"].because, BEGINS, "b waits for c", explain=fleet.picture)
-    pid = eventually(fleet["a"].etcd_pid, BEGINS, "a runs", explain=fleet.picture)
-    fleet["a"].shows("WAITING_FOR_QUORUM", BEGINS)
-    reach = fleet["a"].status()["last_index"]
+    runs, waits = boot_images(fleet)
+    pid, reach = runs.etcd_pid(), runs.status()["last_index"]
 
-    fleet["a"].kill_agent(stay_down=True)
-    (fleet["a"].data / "eco" / "cautions.json").unlink()
-    fleet["a"].revive()
-    fleet["a"].shows("WAITING_FOR_QUORUM", BEGINS)
+    runs.kill_agent(stay_down=True)
+    (runs.data / "eco" / "cautions.json").unlink()
+    runs.revive()
+    runs.shows("WAITING_FOR_QUORUM", BEGINS)
 
-    assert (fleet["a"].etcd_pid(), fleet["b"].etcd_pid()) == (pid, None)
-    assert fleet["a"].status()["last_index"] == reach > 0
+    assert (runs.etcd_pid(), waits.etcd_pid()) == (pid, None)
+    assert runs.status()["last_index"] == reach > 0
     fleet.start("c")
     fleet.healthy(WELL)
     assert len(fleet["a"].etcd.everything("k/")) == 201
