@@ -2337,12 +2337,13 @@ FOUND = (
         "pass",
         "tests/sim/test_unregistered_clusters.py::test_no_empty_cluster_follows_data_that_an_agent_has_seen",
     ),
-    mutant(
+    Mutant(
         "found: an empty cluster after data that was seen reports no loss",
-        "eco/core/seeding.py",
-        "(view.registry.alive.counter > 0 or view.registry.sighted)",
-        "view.registry.alive.counter > 0",
-        "tests/sim/test_unregistered_clusters.py::test_no_empty_cluster_follows_data_that_an_agent_has_seen",
+        (
+            Edit("eco/core/seeding.py", "counter > 0 or view.registry.sighted)", "counter > 0)"),
+            Edit("eco/core/seeding.py", " or told.sighted", ""),
+        ),
+        ("tests/sim/test_unregistered_clusters.py::test_no_empty_cluster_follows_data_that_an_agent_has_seen",),
     ),
     mutant(
         "found: data that was set aside is not written down",
