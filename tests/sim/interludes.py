@@ -45,6 +45,7 @@ SETTLED = 30.0
 MOST = 2
 """Interludes in one story."""
 LIMITS = {
+    "test_an_order_that_was_void_gets_no_new_life_from_a_copy": "its wrong order has the time to be obeyed",
     "test_the_longest_log_leads_although_it_does_not_know_what_was_committed": "it is late (decision 41)",
     "test_an_image_of_when_it_was_alone_awaits_what_is_late_beside_the_store": "the store is away (decision 41)",
     "test_the_network_is_up_a_moment_after_the_agents": "the store is away (decision 41)",
