@@ -258,17 +258,22 @@ def test_a_copy_that_has_gone_further_in_a_drill_is_not_recovered_from_unasked()
     told("abc", story)
 
 
+async def damaged_beside_a_drill(stage: Stage) -> None:
+    """The voters are off, the leader's log is damaged behind an entry that it alone had, and d has a drill's copy."""
+    drilled = await drill(stage)
+    files = leader(stage).volume.files
+    off(stage)
+    assert files is not None
+    assert files.log is not None
+    files.log, files.damage = files.log.then(files.log.term), "walpb: crc mismatch"
+    await cloned(stage, drilled)
+
+
 def test_a_damaged_log_that_ends_in_an_entry_of_its_own_does_not_bear_out_the_copy_of_a_drill() -> None:
     """The power went while the leader alone had that entry: the other two lack nothing."""
 
     async def story(stage: Stage) -> None:
-        drilled = await drill(stage)
-        files = leader(stage).volume.files
-        off(stage)
-        assert files is not None
-        assert files.log is not None
-        files.log, files.damage = files.log.then(files.log.term), "walpb: crc mismatch"
-        await cloned(stage, drilled)
+        await damaged_beside_a_drill(stage)
 
         on(stage, "abc")
         await stage.for_seconds(LONG)

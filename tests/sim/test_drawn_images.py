@@ -191,8 +191,7 @@ def test_images_await_an_intact_voter_that_is_paused_and_say_so(throw: int) -> N
         stage.machines["e"].volume.paused = True
         on(stage, "abce")
         await stage.for_seconds(LONG)
-        advice = ("run `eco resume` on e", "is paused: run `eco resume` there")
-        await stage.until(lambda _: any(said in stage.scene() for said in advice), 30, "it is said")
+        assert any(said in stage.scene() for said in ("run `eco resume` on e", "is paused: run `eco resume` there"))
         off(stage, "e")
         stage.machines["e"].volume.paused = False
         on(stage, "e")

@@ -9,12 +9,12 @@ import pytest
 from eco.core.view import view_of
 from eco.errors import Unavailable
 from eco.sim.ports import StageEtcd
-from tests.sim.stories import INSTANT, LONG, WELL, generations, isolate, lasting_learner, leader, told, wipe
-from tests.sim.test_copied_disks import cloned, drill
-from tests.sim.test_other_times import in_step, put_back
+from tests.sim.stories import LONG, WELL, generations, isolate, lasting_learner, told, wipe
+from tests.sim.test_copied_disks import damaged_beside_a_drill
 from tests.sim.test_restored_stores import looked
-from tests.sim.test_reverts_and_more import off, on
-from tests.sim.test_set_back import OFTEN, power_cycled
+from tests.sim.test_reverts_and_more import on
+from tests.sim.test_set_back import OFTEN
+from tests.sim.test_sources_that_blink import images_beside_a_learner, other_images_await_the_learner
 from tests.sim.test_who_had_come_how_far import serves
 
 if TYPE_CHECKING:
@@ -45,14 +45,7 @@ async def new_agent(stage: Stage, name: str) -> None:
 
 def test_images_await_a_learner_that_has_everything_and_a_new_agent() -> None:
     async def story(stage: Stage) -> None:
-        before = await power_cycled(stage)
-        await stage.for_seconds(2 * OFTEN)
-        await lasting_learner(stage, on_record=False)
-        await stage.for_seconds(20)
-        await stage.until(in_step("d"), WELL, "in step", every=INSTANT)
-        off(stage)
-        stage.store.recover()
-        put_back(stage, before, "abc")
+        await images_beside_a_learner(stage)
         on(stage, "ad")
         await stage.for_seconds(10)
         await new_agent(stage, "d")
@@ -72,13 +65,7 @@ def test_the_voter_that_has_the_most_is_not_awaited_for_ever_as_one_that_may_hav
     """The third one's log is damaged, and the copy of a drill has called more committed than any of them has."""
 
     async def story(stage: Stage) -> None:
-        drilled = await drill(stage)
-        files = leader(stage).volume.files
-        off(stage)
-        assert files is not None
-        assert files.log is not None
-        files.log, files.damage = files.log.then(files.log.term), "walpb: crc mismatch"
-        await cloned(stage, drilled)
+        await damaged_beside_a_drill(stage)
         on(stage, "abc")
         await stage.for_seconds(60)
 
@@ -156,14 +143,7 @@ def test_a_learner_whose_etcd_is_slow_at_the_last_look_takes_nothing_back() -> N
     """It has had a leader, so that only its answers tell how far it has come."""
 
     async def story(stage: Stage) -> None:
-        before = await power_cycled(stage)
-        await stage.for_seconds(2 * OFTEN)
-        await lasting_learner(stage, on_record=False)
-        await stage.for_seconds(20)
-        await stage.until(in_step("d"), WELL, "in step", every=INSTANT)
-        off(stage, "abc")
-        stage.store.recover()
-        put_back(stage, before, "abc")
+        await images_beside_a_learner(stage, down="abc")
         on(stage, "a")
         await stage.for_seconds(20)
         with pytest.MonkeyPatch.context() as patch:
@@ -171,14 +151,6 @@ def test_a_learner_whose_etcd_is_slow_at_the_last_look_takes_nothing_back() -> N
             await stage.for_seconds(8)
             isolate(stage, "d")
 
-        on(stage, "bc")
-        await stage.for_seconds(1)
-        stage.provider.down = True
-        await stage.for_seconds(LONG)
-
-        assert not serves(stage)
-        stage.provider.heal()
-        stage.network.heal()
-        await stage.until(serves, WELL, "it goes on")
+        await other_images_await_the_learner(stage)
 
     told("abc", story, snapshots_every=100 * OFTEN)

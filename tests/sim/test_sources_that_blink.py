@@ -305,14 +305,7 @@ def test_images_await_a_learner_that_has_told_of_more_and_falls_silent(*, return
     """While the provider lists it, it is awaited for that alone."""
 
     async def story(stage: Stage) -> None:
-        before = await power_cycled(stage)
-        await stage.for_seconds(2 * OFTEN)
-        await lasting_learner(stage, on_record=False)
-        await stage.for_seconds(20)
-        await stage.until(in_step("d"), WELL, "in step", every=INSTANT)
-        off(stage)
-        stage.store.recover()
-        put_back(stage, before, "abc")
+        await images_beside_a_learner(stage)
         on(stage, "d")
         await stage.for_seconds(3)
         on(stage)
@@ -337,29 +330,39 @@ def test_images_await_a_learner_that_has_told_of_more_and_falls_silent(*, return
     told("abc", story, snapshots_every=100 * OFTEN, loses=not returns)
 
 
+async def images_beside_a_learner(stage: Stage, down: str = "abcd") -> None:
+    """The voters are on images, and d, a learner on no record, has everything. Those of `down` are off."""
+    before = await power_cycled(stage)
+    await stage.for_seconds(2 * OFTEN)
+    await lasting_learner(stage, on_record=False)
+    await stage.for_seconds(20)
+    await stage.until(in_step("d"), WELL, "in step", every=INSTANT)
+    off(stage, down)
+    stage.store.recover()
+    put_back(stage, before, "abc")
+
+
+async def other_images_await_the_learner(stage: Stage) -> None:
+    """They boot, the provider fails, and nothing serves until d is reached."""
+    on(stage, "bc")
+    await stage.for_seconds(1)
+    stage.provider.down = True
+    await stage.for_seconds(LONG)
+
+    assert not serves(stage)
+    stage.provider.heal()
+    stage.network.heal()
+    await stage.until(serves, WELL, "it goes on")
+
+
 def test_so_do_those_that_have_only_a_peers_word_for_it() -> None:
     async def story(stage: Stage) -> None:
-        before = await power_cycled(stage)
-        await stage.for_seconds(2 * OFTEN)
-        await lasting_learner(stage, on_record=False)
-        await stage.for_seconds(20)
-        await stage.until(in_step("d"), WELL, "in step", every=INSTANT)
-        off(stage)
-        stage.store.recover()
-        put_back(stage, before, "abc")
+        await images_beside_a_learner(stage)
         on(stage, "ad")
         await stage.for_seconds(10)
 
         isolate(stage, "d")
-        on(stage, "bc")
-        await stage.for_seconds(1)
-        stage.provider.down = True
-        await stage.for_seconds(LONG)
-
-        assert not serves(stage)
-        stage.provider.heal()
-        stage.network.heal()
-        await stage.until(serves, WELL, "it goes on")
+        await other_images_await_the_learner(stage)
 
     told("abc", story, snapshots_every=100 * OFTEN)
 
