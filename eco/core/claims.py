@@ -352,9 +352,9 @@ def _served_beside(view: View) -> str:
     if source.generation > view.newest:
         lacks = f"generation {source.generation} has no charter, and {described(source)} may lack {other.lacked}"
         real = "if it was real (the store was rolled back), eco recover --accept-data-loss goes on from it"
-        return f"{lacks}: {real}; if it was a drill's, move {other.in_the_way} out of the store, with all that it wrote"
-    why = "a drill was copied into the store, or disks that were given up are back"
-    keep = f"to go on with that, move {other.in_the_way} out of the store"
+        return f"{lacks}: {real}; if it was a drill's, {other.way_back}, with all that it wrote"
+    why = "a drill was copied back, or disks that were given up are back"
+    keep = f"to go on with that, {other.way_back}"
     return f"{described(source)} may lack {other.lacked} ({why}): {keep}; to give it up, eco recover --accept-data-loss"
 
 

@@ -1,7 +1,8 @@
-"""Forks: a snapshot that ranks first, and is of another history than the logs that are left (decision 57).
+"""Forks: a source that ranks first, and is of another history than the logs that are left (decision 57).
 
 Terms and indices rank sources within one history. A drill on a copy of the store or of the disks makes a second,
-whose snapshots may be copied back. This finds what tells the two apart; where nothing does, the snapshot counts.
+whose snapshots or disks may come back; so do disks that were set back. This finds what tells the two apart; where
+nothing does, the source counts.
 """
 
 from __future__ import annotations
@@ -13,6 +14,8 @@ from msgspec import Struct
 from eco.core.instants import instant
 from eco.core.model import MEMBER, DataSet, Snapshot, Verdict
 from eco.core.quorum import majority
+from eco.core.seeding import listed
+from eco.core.setback import tails
 from eco.core.survivors import called_committed, data_sets, is_forced, usable_snapshots
 
 if TYPE_CHECKING:
@@ -21,23 +24,37 @@ if TYPE_CHECKING:
 
 
 class Fork(Struct, frozen=True):
-    """What was written beside a snapshot's history, and what outranks that in the store; both in words."""
+    """What was written beside a source's history, and what a person does to go on with that; both in words."""
 
     lacked: str
-    in_the_way: str
+    way_back: str
 
 
 def fork(view: View, source: DataSet | Snapshot | None) -> Fork | None:
-    """Where it is a snapshot that ranks first and is not the later history, as a drill's may (decision 57)."""
+    """Where what ranks first is not the later history, as a drill's may not be."""
     if not isinstance(source, Snapshot):
-        return None
+        return _of_logs(view, source) if source is not None and source.place == MEMBER else None
     number = source.generation
     if earlier := _went_on(view, source) or _unfollowed(view, source):
-        return Fork(f"what generation {earlier} wrote beside generation {number}", f"snapshots/{number:08}/")
+        lacked = f"what generation {earlier} wrote beside generation {number}"
+        return Fork(lacked, f"move snapshots/{number:08}/ out of the store")
     if term := _committed_beside(view, source):
         lacked = f"what was committed in term {term} beside its own term {source.term}"
-        return Fork(lacked, f"{source.key} and its manifest")
+        return Fork(lacked, f"move {source.key} and its manifest out of the store")
     return None
+
+
+def uncompared(view: View) -> list[str]:
+    """The peers whose logs I have yet to hold against mine, before anything is founded from that."""
+    return sorted(tail.holder for tail in tails(view) if tail.holder not in view.o.upkeep.vouches)
+
+
+def _of_logs(view: View, log: DataSet) -> Fork | None:
+    """Only the holder of a member's log can look into it, and tells whose logs it has found to be foreign."""
+    vouches = view.o.upkeep.vouches if log.holder == view.o.me else view.reports[log.holder].vouches
+    others = sorted(name for name, so in (vouches or {}).items() if not so)
+    way_back = f"stop eco on {log.holder} and move the data directory away"
+    return Fork(f"what was written on {listed(others)} beside it", way_back) if others else None
 
 
 def _went_on(view: View, source: Snapshot) -> int:

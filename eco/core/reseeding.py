@@ -19,7 +19,7 @@ from msgspec.structs import replace
 
 from eco.core.breaches import breach
 from eco.core.claims import electing, obstacle_to_claim, obstacle_to_revival, obstacle_to_source, unready
-from eco.core.forks import fork
+from eco.core.forks import fork, uncompared
 from eco.core.instants import instant
 from eco.core.loans import hindrance, loan, preceding
 from eco.core.model import (
@@ -228,7 +228,10 @@ def claim(view: View, memory: Memory, policy: Policy) -> Step:
     if turn != view.o.me:
         but = f"; {hindered}" if (hindered := unready(view, turn)) else ""
         return Hold(f"{why}; {turn} founds generation {view.next_number} from {described(source)}{but}")
-    step = make_ready(view, memory, source, why, bump=not complete(view, memory) or isinstance(source, Snapshot))
+    bump = not complete(view, memory) or isinstance(source, Snapshot) or fork(view, source) is not None
+    step = make_ready(view, memory, source, why, bump=bump)
+    if isinstance(step, Found) and (others := uncompared(view)):
+        return Hold(f"{why}; looking whether my log has all that was committed on {listed(others)}")
     return _borrowing(view, step, memory, policy) if isinstance(step, Restore) else step
 
 

@@ -13,7 +13,8 @@ from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
 
-from eco.core.model import Data, Holding, Loss, Stopped, Tail
+from eco.core.model import MEMBER, Data, DataSet, Holding, Loss, Stopped, Tail
+from eco.core.survivors import best
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -61,21 +62,32 @@ def _of_tail(tail: Tail, now: MemberStatus, reached: int) -> Loss:
     return Loss(kept, revision, f"{_went(reached, revision)}; {has}", until=reached)
 
 
+def measure(view: View) -> tuple[int, int] | None:
+    """Term and index up to which my log is to have all that any other has committed: as I lead, or as a recovery would
+    begin from it (`eco.core.forks`). None where it need not."""
+    if view.leading and view.mine is not None and not view.adrift:
+        return view.mine.mine.term, view.mine.mine.raft_index
+    source = best(view) if view.pledged and not view.forced else None
+    is_mine = isinstance(source, DataSet) and (source.holder, source.place, source.damage) == (view.o.me, MEMBER, "")
+    return view.disk.reach(MEMBER) if is_mine and view.disk is not None else None
+
+
 def tails(view: View) -> list[Tail]:
-    """What is to be compared with the log that I lead: the sound logs of earlier terms, and those that I do not vouch
-    for. One is of another history where mine has a later term at an index that it calls committed, as with
-    `_contradicts`; or by its last entry, as with `is_foreign`."""
-    if not view.leading or view.mine is None or view.adrift:
+    """What is to be compared with my log, where that is the `measure`: the sound logs of earlier terms, and those that
+    I do not vouch for. One is of another history where mine has a later term at an index that it calls committed, as
+    with `_contradicts`; or by its last entry, as with `is_foreign`."""
+    if (end := measure(view)) is None:
         return []
     sound = (r for r in view.kin if r.holding in {Holding.HOLDING, Holding.RUNNING} and not r.guest)
     ends = (Tail(r.name, r.generation, r.last_term, _committed(r), entry=_elected(r.entry)) for r in sound)
     ends = (replace(tail, entry=None) if view.o.upkeep.vouches.get(tail.holder) else tail for tail in ends)
-    return [tail for tail in ends if tail.entry or (0 < tail.term < view.mine.mine.term and tail.until)]
+    return [tail for tail in ends if tail.entry or (0 < tail.term < end[0] and tail.until)]
 
 
 def vouches(view: View, before: Mapping[str, bool]) -> dict[str, bool]:
-    """`Upkeep.vouches` after this look. A log is known to be foreign for as long as its holder tells of it."""
-    held = {r.name for r in view.kin if r.entry}
+    """`Upkeep.vouches` after this look. A log is known to be foreign until its holder tells of it no more: silence
+    takes nothing back."""
+    held = {r.name for r in view.kin if r.entry} | (view.o.peers.keys() - view.reports.keys())
     known = {name: so for name, so in before.items() if name in (view.o.peers if so else held)}
     return known | {r.name: True for r in view.kin if r.serving and view.serving}
 
@@ -85,15 +97,16 @@ def _elected(entry: Fingerprint | None) -> Fingerprint | None:
     return entry if entry is not None and entry.term > 1 and entry.index > 0 else None
 
 
-def is_foreign(entry: Fingerprint, own: Fingerprint | None, leader: MemberStatus) -> bool:
-    """Whether a peer's entry is of another history than the leader's log, whose `own` is the first from there on.
+def is_foreign(entry: Fingerprint, own: Fingerprint | None, end: tuple[int, int]) -> bool:
+    """Whether a peer's entry is of another history than the log that is the `measure` up to this `end`, and whose `own`
+    is the first from there on.
 
     Disks that were set back hold their elections once more, and raft takes the entries of both times for the same. A
     leader has every entry of its term, and there is none of a later one. Its log tells that term: for a moment after
     its election its status still has the one before.
     """
     if own is None:
-        return (entry.term, entry.index) > (leader.term, leader.raft_index)
+        return (entry.term, entry.index) > end
     return (own.term, own.index) == (entry.term, entry.index) and own != entry
 
 

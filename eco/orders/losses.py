@@ -51,6 +51,8 @@ def loss(view: View, source: DataSet | Snapshot | None, memory: Memory) -> str:
     if survivors.is_forced(view, source):
         theirs = f"all that the others took and the forced data of {source.holder} lacks"
         return f"{theirs} would be lost, also where a log or a snapshot still holds it"
+    if other := forks.fork(view, source):
+        return f"{other.lacked} would be lost: that is another history"
     if survivors.complete(view, memory):
         acknowledged = f"nothing that generation {view.charter.number} has acknowledged"
         return f"{acknowledged} would be lost: the logs that are left include every quorum's{_copy(view, source)}"
@@ -65,12 +67,12 @@ def loss(view: View, source: DataSet | Snapshot | None, memory: Memory) -> str:
 
 
 def _copy(view: View, source: DataSet) -> str:
-    """The clause that warns of a copy which outranks other logs: terms and indices do not tell that of a drill."""
+    """The clause that warns of a copy which outranks other logs: they do not always tell that of a drill."""
     if source.place != MEMBER or not view.is_copy(view.reports[source.holder]):
         return ""
     others = sorted({s.holder for s in survivors.data_sets(view) if s.place == MEMBER} - {source.holder})
     own_way = f"if the copy of another node's disk on {source.holder} has gone its own way, as in a drill"
-    return f"; but {own_way}, what {listed(others)} wrote beside it is lost, and not reported" if others else ""
+    return f"; but {own_way}, what {listed(others)} wrote beside it may be lost unreported" if others else ""
 
 
 def _behind(view: View, source: Snapshot) -> str:

@@ -10,7 +10,20 @@ from eco.core.policy import Policy
 from eco.orders.prospect import prospect
 from eco.sim.stage import healthy
 from tests.sim.plays import copied
-from tests.sim.stories import AVAILABLE, INSTANT, LONG, WELL, destroy, frozen, generations, leader, told, wipe
+from tests.sim.stories import (
+    AVAILABLE,
+    INSTANT,
+    LONG,
+    WELL,
+    destroy,
+    frozen,
+    generations,
+    leader,
+    leave_only,
+    order,
+    told,
+    wipe,
+)
 from tests.sim.test_other_times import put_back
 from tests.sim.test_restored_stores import looked, recover
 from tests.sim.test_reverts_and_more import off, on, restore_two_machines
@@ -222,11 +235,14 @@ def test_patience_runs_beside_a_copy_that_has_no_more_than_a_voter() -> None:
     told("abc", story, policy=AVAILABLE)
 
 
-async def drill(stage: Stage) -> Volume:
-    """The disk of c after a drill in a closed network. The cluster has gone on as well, but not as far, and serves."""
+async def drill(stage: Stage, seconds: float = 400, *, boots_twice: bool = False) -> Volume:
+    """The disk of c after a drill of so many seconds in a closed network. The cluster has gone on as well, for 130, and
+    serves."""
     stage.store.down = "a closed network"
     before = await power_cycled(stage)
-    await stage.for_seconds(400)
+    if boots_twice:
+        await power_cycled(stage)
+    await stage.for_seconds(seconds)
     off(stage)
     drilled = images(stage)
     set_back(stage, before)
@@ -256,6 +272,70 @@ def test_a_copy_that_has_gone_further_in_a_drill_is_not_recovered_from_unasked()
         assert generations(stage) == [1]
 
     told("abc", story)
+
+
+WAY_BACK = "to go on with that, stop eco on d and move the data directory away"
+
+
+@pytest.mark.parametrize(
+    ("seconds", "boots_twice"),
+    [(200, False), (5, True), (200, True)],
+    ids=["longer in the same term", "shorter in a later term", "longer in a later term"],
+)
+def test_nor_where_the_quorum_is_lost_and_a_real_log_is_left(seconds: float, *, boots_twice: bool) -> None:
+    async def story(stage: Stage) -> None:
+        await cloned(stage, await drill(stage, seconds, boots_twice=boots_twice))
+
+        await leave_only(stage, "a", but="d")
+        await stage.for_seconds(60)
+        assert stage.scene().count(WAY_BACK) == 2
+        wipe(stage.machines["d"])
+
+        await stage.until(serves, WELL, "it serves")
+        assert stage.judge.charters[2].by == "a"
+
+    told("abc", story)
+
+
+def test_nor_once_the_holder_of_that_log_has_fallen_silent() -> None:
+    async def story(stage: Stage) -> None:
+        await cloned(stage, await drill(stage, 200))
+        await leave_only(stage, "a", but="d")
+        await stage.until(lambda _: WAY_BACK in stage.scene(), WELL, "told")
+
+        off(stage, "a")
+        await stage.for_seconds(2 * LONG)
+
+        assert generations(stage) == [1]
+        assert WAY_BACK in stage.scene()
+
+    told("abc", story, policy=AVAILABLE)
+
+
+def test_who_goes_on_from_such_a_copy_has_to_accept_the_loss_and_is_told_of_it() -> None:
+    """All voters are here, so that their logs seem to prove that nothing is missing."""
+
+    async def story(stage: Stage) -> None:
+        drilled = await drill(stage, 200)
+        off(stage)
+        await cloned(stage, drilled)
+        on(stage, "abc")
+        await stage.for_seconds(30)
+
+        await recover(stage, "a")
+        await stage.for_seconds(60)
+        seen = prospect(await looked(stage, "a"), stage.policy)
+        assert WAY_BACK in seen.obstacle
+        assert seen.loss.startswith("what was written on a, b and c beside it would be lost")
+        stage.judge.obeying = stage.judge.unrelated = True
+        await order(stage, 2, accept_data_loss=True)
+
+        await stage.until(serves, WELL, "it serves")
+        loss = stage.judge.charters[2].loss
+        assert loss is not None
+        assert "so is what was written on a, b and c beside it" in loss.says
+
+    told("abc", story, loses=True)
 
 
 async def damaged_beside_a_drill(stage: Stage) -> None:
