@@ -87,7 +87,7 @@ def tails(view: View) -> list[Tail]:
 def vouches(view: View, before: Mapping[str, bool]) -> dict[str, bool]:
     """`Upkeep.vouches` after this look. A log is known to be foreign until its holder tells of it no more: silence
     takes nothing back."""
-    held = {r.name for r in view.kin if r.entry} | (view.o.peers.keys() - view.reports.keys())
+    held = {r.name for r in view.kin if r.entry or r.committed} | (view.o.peers.keys() - view.reports.keys())
     known = {name: so for name, so in before.items() if name in (view.o.peers if so else held)}
     return known | {r.name: True for r in view.kin if r.serving and view.serving}
 

@@ -231,12 +231,12 @@ def find(directory: Path, entry: re.Pattern[bytes], *, since: int = 0) -> tuple[
     found = [(0, 0)]
     for path in segments(directory, since=since):
         with path.open("rb") as file, suppress(_Broken):
-            for frame in _frames(file):
+            for before, frame in pairwise(_frames(file)):
                 _, buffer, start, end = frame
                 if len(found) == 1 and not entry.search(buffer, start, end):
                     continue  # most of a log goes by here
                 kind, _, data = _unpacked(*frame)
-                if kind != ENTRY:
+                if kind != ENTRY or not _follows(before, frame):
                     continue
                 term, index = position(data)
                 while found[-1][1] >= index > 0:
@@ -250,11 +250,14 @@ def term_at(directory: Path, index: int) -> int:
     """The term of this entry, or of a committed snapshot mark in its place, if the log goes on from there; else 0.
 
     It does not where a leader's snapshot has replaced what follows: those entries still lie there, and may never have
-    been committed. Raises `OSError`.
+    been committed. A record that fails its checksum counts only as that very entry: the zeros of a torn one make it
+    seem to replace all. Raises `OSError`.
     """
     found = marked = commit = 0
     spans: dict[int, range] = {}  # the indices of each term's entries
-    for kind, _, data in _records(directory, index):
+    for (_, before, _), (kind, crc, data) in pairwise(_records(directory, index)):
+        if crc != extend(before, data) and (kind, position(data)[1]) != (ENTRY, index):
+            continue
         if kind == ENTRY:
             term, at = position(data)
             spans[term] = range(min(at, spans[term].start) if term in spans else at, at + 1)

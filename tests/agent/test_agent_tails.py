@@ -12,12 +12,25 @@ from msgspec.structs import replace
 from eco.agent.care import Care
 from eco.agent.tails import Tails
 from eco.core.decision import Memory
-from eco.core.model import Cluster, Data, Fingerprint, Holding, Loss, Member, Origin, Running, Stopped, Tail, Upkeep
+from eco.core.model import (
+    Cluster,
+    Data,
+    Fingerprint,
+    Holding,
+    Loss,
+    Member,
+    Origin,
+    Running,
+    Stopped,
+    Tail,
+    Upkeep,
+    Verdict,
+)
 from eco.core.sight import Known
-from eco.core.steps import Adopt, Hold, Start
+from eco.core.steps import Adopt, Found, Hold, Start
 from eco.core.tick import tick
 from eco.etcd import wal
-from tests.core.scenes import POLICY, founding, made_ready, mine, says, scene, url
+from tests.core.scenes import POLICY, founding, made_ready, mine, says, scene, url, voter
 from tests.core.test_news import led, status
 from tests.core.test_traces import settled
 from tests.etcd.test_wal import Writer
@@ -293,3 +306,56 @@ async def test_every_late_peer_gets_its_verdict_and_the_longest_is_told(tmp_path
     assert care.facts.vouches == {"b": False, "c": False, "d": True}
     assert care.facts.tail is not None
     assert care.facts.tail.holder == "b"
+
+
+def about_to_found(report: Report, pledge: int = 2) -> Observation:
+    """Of five voters a and b are left, frozen, and a has made the next generation ready from its log."""
+    side, restored = made_ready(pledge)
+    burnt = [replace(founding(number), verdict=Verdict.BURNS, founders=()) for number in range(2, pledge)]
+    disk = mine((2, 50), pledge=pledge, side=side, restored=restored)
+    peers = {"b": replace(report, frozen=pledge)} | dict.fromkeys("cde")
+    return scene(disk, peers, charters=(founding(1, tuple(map(voter, "abcde"))), *burnt), gone=tuple("cde"))
+
+
+@pytest.mark.parametrize(
+    ("report", "step"),
+    [
+        pytest.param(late(2, 40, SAME), Found, id="it lagged"),
+        pytest.param(late(2, 40, SAME ^ 1), Hold, id="another entry in its place"),
+        pytest.param(replace(AHEAD, committed=29), Found, id="a tail that nobody followed"),
+        pytest.param(replace(AHEAD, committed=30), Hold, id="committed where mine has a later term"),
+        pytest.param(replace(AHEAD, guest=True), Found, id="a copy"),
+    ],
+)
+async def test_a_founder_holds_the_other_logs_against_its_own(report: Report, step: type, tmp_path: Path) -> None:
+    assert isinstance(await compared(about_to_found(report), written(tmp_path, opening=30)), step)
+
+
+def test_nothing_is_founded_before_that() -> None:
+    assert "looking whether my log has all that was committed on b" in settled(about_to_found(AHEAD)).because
+
+
+async def test_what_a_founder_has_found_holds_for_one_number(tmp_path: Path) -> None:
+    """The etcd of a copy is never started in between, and the peer's is."""
+    care = Care()
+    tails = reading(written(tmp_path, opening=30), care)
+    tails.seen(about_to_found(late(2, 40, SAME)))
+    await tails.turn()
+    assert care.facts.vouches == {"b": True}
+
+    tails.seen(about_to_found(late(2, 45, SAME ^ 1), pledge=3))
+
+    assert not care.facts.vouches
+
+
+async def test_a_founder_that_has_found_another_history_is_not_woken_by_it_again(tmp_path: Path) -> None:
+    care, o = Care(), about_to_found(AHEAD)
+    tails = reading(written(tmp_path, opening=30), care)
+    tails.seen(o)
+    await tails.turn()
+
+    tails.seen(o)
+    before = care.facts
+    await tails.turn()
+
+    assert care.facts == before

@@ -270,3 +270,49 @@ def test_a_later_term_of_a_drill_does_not_outrank_the_real_log(new_fleet: Callab
 
     fleet.healthy(WELL)
     assert len(fleet["a"].etcd.everything("k/")) == 200
+
+
+@pytest.mark.parametrize(
+    ("elections", "writes"),
+    [pytest.param(0, 400, id="longer"), pytest.param(10, 0, id="of a later term", marks=pytest.mark.long)],
+)
+def test_the_disk_of_a_drill_does_not_outrank_the_real_log(
+    new_fleet: Callable[..., Fleet], tmp_path: Path, elections: int, writes: int
+) -> None:
+    fleet = new_fleet(extra=QUICK)
+    voters = [*fleet.nodes.values()]
+    fleet.start()
+    fleet.healthy(BEGINS)
+    power_off(voters)
+    for node in voters:
+        take(node)
+    real = shutil.copytree(fleet.store, tmp_path / "real")
+    fleet.start()
+    fleet.healthy(BEGINS)
+    for _ in range(elections):
+        lead(fleet, fleet.followers()[0])
+    for _ in range(writes):
+        fleet.leader().etcd.put("k/0", "a drill")
+    power_off(voters)
+    drilled = shutil.copytree(fleet["c"].data, tmp_path / "drilled", symlinks=True)
+    shutil.rmtree(fleet.store)
+    real.rename(fleet.store)
+    for node in voters:
+        revert(node)
+    fleet.start()
+    fleet.healthy(BEGINS)
+    write(fleet)
+    survivor, lost = fleet.leader(), fleet.followers()
+    power_off(voters)
+    destroy(lost)
+    drilled.rename(fleet.add("d").data)
+    fleet.group.publish()
+
+    fleet.start()
+    survivor.explains(f"the log of d .* may lack what was written on {survivor.name} beside it", WELL)
+    unclaimed(fleet, 5)
+    destroy([fleet["d"]])
+    revive([fleet["d"]])
+
+    survivor.serves(WELL)
+    assert len(survivor.etcd.everything("k/")) == 200

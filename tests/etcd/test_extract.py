@@ -29,7 +29,7 @@ from tests.etcd import workbench
 from tests.etcd.servers import Server, serving, until
 from tests.etcd.stored import SECONDS, Pair, fingerprint, leader_first
 from tests.etcd.stumbling import stumbling
-from tests.etcd.test_wal import fields
+from tests.etcd.test_wal import Writer, fields
 from tests.etcd.workbench import VERSIONS
 from tests.support import wait_until, wait_until_sync
 
@@ -289,6 +289,26 @@ async def test_a_log_whose_database_is_garbage_goes_on_from_another_one(each: Be
 
         assert set(await each.holds(extracted.db)) == {"early", *(f"late/{number}" for number in range(30))}
     assert (extracted.how, extracted.dropped) == (How.WHOLE, None)
+
+
+async def test_so_does_one_whose_last_write_was_torn_in_the_index_of_its_entry(bench: Bench) -> None:
+    (server,) = bench.cluster(1)
+    member, writer = server.directory / "member", Writer()
+    async with serving([server], bench.client):
+        await bench.stored.put(server, "early")
+        spare = await bench.saved(server)
+        await bench.stored.put(server, "late")
+        server.kill()
+    (member / "snap" / "db").write_bytes(bytes(8192))
+    log, end = wal.read_to_end(member / "wal")
+    assert end is not None
+    writer.crc, writer.segments = end.crc, [end.segment.read_bytes()[: end.offset]]
+    writer.torn(log.last_term, log.last_index + 1, len(fields(0, log.last_term)))
+    writer.save(member / "wal")
+
+    extracted = await bench.extract(member, spare=spare)
+
+    assert set(await bench.holds(extracted.db)) == {"early", "late"}
 
 
 async def test_a_log_goes_on_from_a_database_that_is_older_than_all_snapshots_that_etcd_has_kept(each: Bench) -> None:

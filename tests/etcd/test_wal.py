@@ -85,6 +85,12 @@ class Writer:
         self.index = index
         self.write(ENTRY, fields(0, term, index) + b"\x22" + varint(len(data)) + data)
 
+    def torn(self, term: int, index: int, kept: int) -> None:
+        """An entry of several sectors, of whose data only so many bytes were written."""
+        self.entry(term, index, b"x" * 2000)
+        segment = self.segments[-1]
+        self.segments[-1] = segment[: segment.rindex(fields(0, term, index)) + kept].ljust(len(segment), b"\0")
+
     def state(self, term: int, vote: int, commit: int) -> None:
         self.state_data = fields(term, vote, commit)
         self.write(STATE, self.state_data)
@@ -220,6 +226,20 @@ def test_an_entry_that_was_replaced_is_not_found(last: bytes, found: tuple[int, 
     writer.entry(3, 6, last)
 
     assert wal.find(writer.save(tmp_path), re.compile(rb".*wanted", re.DOTALL)) == found
+
+
+@pytest.mark.parametrize("kept", range(len(fields(0, 2, 300))))
+def test_an_entry_that_is_torn_in_its_index_replaces_nothing(kept: int, tmp_path: Path) -> None:
+    """The zeros of a sector that was not written make it an earlier one."""
+    writer = Writer()
+    for index in range(1, 300):
+        writer.entry(2, index, b"wanted" if index == 200 else b"other")
+    writer.torn(2, 300, kept)
+    log = writer.save(tmp_path)
+
+    assert (agreed(log).last_index, agreed(log).torn) == (299, True)
+    assert wal.term_at(log, 200) == 2
+    assert wal.find(log, re.compile(rb".*wanted", re.DOTALL)) == (2, 200)
 
 
 def test_a_received_snapshot_replaces_the_log_it_is_ahead_of(tmp_path: Path) -> None:

@@ -50,6 +50,7 @@ LIMITS = {
     "test_an_image_of_when_it_was_alone_awaits_what_is_late_beside_the_store": "the store is away (decision 41)",
     "test_the_network_is_up_a_moment_after_the_agents": "the store is away (decision 41)",
     "test_a_database_that_comes_while_a_hindered_lender_is_awaited_is_tried": "a new agent awaits who is paused",
+    "test_no_tail_is_awaited_that_ends_before_an_entry_which_etcd_dies_of": "new agents ask for a database again",
     "test_images_that_hear_each_other_wait_for_a_store_that_is_late": "the store is away (decision 41)",
     "test_an_image_of_when_it_was_alone_is_not_started_while_the_store_is_away": "the store is away (decision 41)",
     "test_no_empty_cluster_is_born_of_an_order_that_a_quorum_has_outlived": "its wrong order has the time to be obeyed",
