@@ -242,6 +242,24 @@ def test_an_entry_that_is_torn_in_its_index_replaces_nothing(kept: int, tmp_path
     assert wal.find(log, re.compile(rb".*wanted", re.DOTALL)) == (2, 200)
 
 
+@pytest.mark.parametrize("harm", ["zeros", "a bit"])
+def test_no_harm_behind_an_entry_changes_what_is_told_of_that(harm: str, tmp_path: Path) -> None:
+    writer = Writer()
+    writer.entry(2, 129)
+    sound = len(writer.segments[0])
+    for term, index in ((2, 130), (2, 131), (3, 131)):
+        writer.entry(term, index)
+        writer.state(term, 0xA, 129)
+    writer.mark(129, 2)
+    whole = writer.segments[0]
+
+    for at in range(sound, len(whole)):
+        for junk in [bytes(1), bytes(512)] if harm == "zeros" else [bytes([whole[at] ^ 1 << bit]) for bit in range(8)]:
+            writer.segments = [whole[:at] + junk + whole[at + len(junk) :]]
+            log = writer.save(tmp_path)
+            assert (wal.term_at(log, 129), wal.outlasted(log, 2, 129)) == (2, 0), (at, junk[:1])
+
+
 def test_a_received_snapshot_replaces_the_log_it_is_ahead_of(tmp_path: Path) -> None:
     writer = Writer()
     for index in range(1, 11):

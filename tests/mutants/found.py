@@ -3989,4 +3989,18 @@ FOUND = (
         "",
         "tests/agent/test_agent_tails.py::test_a_founder_that_has_found_another_history_is_not_woken_by_it_again",
     ),
+    mutant(
+        "found: a torn entry replaces the log that a snapshot leads into",
+        "eco/etcd/wal.py",
+        "crc != extend(before, data) and (kind,",
+        "False and (kind,",
+        "tests/etcd/test_wal.py::test_an_entry_that_is_torn_in_its_index_replaces_nothing[5]",
+    ),
+    mutant(
+        "found: a torn entry replaces what was found",
+        "eco/etcd/wal.py",
+        " or not _follows(before, frame)",
+        "",
+        "tests/etcd/test_wal.py::test_an_entry_that_is_torn_in_its_index_replaces_nothing[6]",
+    ),
 )
