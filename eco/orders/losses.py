@@ -44,15 +44,8 @@ def loss(view: View, source: DataSet | Snapshot | None, memory: Memory) -> str:
         return "everything that the cluster held would be lost: it would begin empty"
     if source is None or view.charter is None:
         return ""
-    if since := survivors.since_birth(view, source):
-        return f"{since} would be lost: this data is from before, and may lack writes of its own time, too"
-    if later := survivors.vanished(view, memory):
-        return f"all that generation {later} has written would be lost: nothing is left of it"
-    if survivors.is_forced(view, source):
-        theirs = f"all that the others took and the forced data of {source.holder} lacks"
-        return f"{theirs} would be lost, also where a log or a snapshot still holds it"
-    if other := forks.fork(view, source):
-        return f"{other.lacked} would be lost: that is another history"
+    if other := _other_history(view, source, memory):
+        return other
     if survivors.complete(view, memory):
         acknowledged = f"nothing that generation {view.charter.number} has acknowledged"
         return f"{acknowledged} would be lost: the logs that are left include every quorum's{_copy(view, source)}"
@@ -64,6 +57,19 @@ def loss(view: View, source: DataSet | Snapshot | None, memory: Memory) -> str:
     if survivors.lossless(view) or not lost:
         return "more was committed than the logs that are left hold: the writes behind their end may be lost"
     return f"writes that only {listed(lost)} held may be lost; the others are kept down to the last entry"
+
+
+def _other_history(view: View, source: DataSet, memory: Memory) -> str:
+    """What is lost that the source's own history never had; "" for nothing."""
+    if since := survivors.since_birth(view, source):
+        return f"{since} would be lost: this data is from before, and may lack writes of its own time, too"
+    if later := survivors.vanished(view, memory):
+        return f"all that generation {later} has written would be lost: nothing is left of it"
+    if survivors.is_forced(view, source):
+        theirs = f"all that the others took and the forced data of {source.holder} lacks"
+        return f"{theirs} would be lost, also where a log or a snapshot still holds it"
+    other = forks.fork(view, source)
+    return f"{other.lacked} would be lost: that is another history" if other else ""
 
 
 def _copy(view: View, source: DataSet) -> str:

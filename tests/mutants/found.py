@@ -3952,7 +3952,8 @@ FOUND = (
         "eco/core/forks.py",
         "if others else None",
         "if False else None",
-        "tests/sim/test_copied_disks.py::test_nor_where_the_quorum_is_lost_and_a_real_log_is_left[longer in the same term]",
+        "tests/sim/test_copied_disks.py::test_nor_where_the_quorum_is_lost_and_a_real_log_is_left"
+        "[longer in the same term]",
     ),
     mutant(
         "found: a generation is founded before the logs are compared",
