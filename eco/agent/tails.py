@@ -33,7 +33,7 @@ class Tails:
     outlasted: Callable[[int, int], int]
     entry_from: Callable[[int, int], Fingerprint | None]
     changed: Callable[[], None]
-    _use: tuple[int, int] = field(default=(0, 0), repr=False)
+    _since: tuple[int, int] = field(default=(0, 0), repr=False)
     """The process id of the etcd, or the number of the pledge, since which `Upkeep.vouches` holds."""
     _last: View | None = field(default=None, repr=False)
     _compared: dict[tuple[Tail, int], Tail | None] = field(default_factory=dict, repr=False)
@@ -46,9 +46,9 @@ class Tails:
         if not view.leading:
             self.care.note(tail=None)
         pledge = view.disk.stamp.pledge if view.disk is not None else None
-        use = o.process.pid if isinstance(o.process, Running) else 0, pledge.number if pledge else 0
-        if use != self._use:
-            self._use, self._compared = use, {}
+        since = o.process.pid if isinstance(o.process, Running) else 0, pledge.number if pledge else 0
+        if since != self._since:
+            self._since, self._compared, self._last = since, {}, None
             self.care.note(vouches={})
         self.care.note(vouches=setback.vouches(view, self.care.facts.vouches))
         if setback.tails(view):
@@ -68,14 +68,16 @@ class Tails:
 
         The longest that is lacked speaks for all: a charter names only one, and they would take turns for ever.
         """
-        view = self._last
-        if view is None or (end := setback.measure(view)) is None:
+        view, since = self._last, self._since
+        if view is None or (end := setback.yardstick(view)) is None:
             return
         compared: dict[tuple[Tail, int], Tail | None] = {}
         for tail in setback.tails(view):
             key = replace(tail, entry=None), min(tail.until, end[1])
             known = key in self._compared
             compared[key] = self._compared[key] if known else await asyncio.to_thread(self._lacked, tail, end)
+        if since != self._since:
+            return
         self._compared, before = compared, self.care.facts
         lacked = filter(None, (before.tail, *compared.values()) if view.leading else ())
         self.care.note(tail=max(lacked, key=lambda tail: (tail.generation, tail.until), default=None))

@@ -62,7 +62,7 @@ def _of_tail(tail: Tail, now: MemberStatus, reached: int) -> Loss:
     return Loss(kept, revision, f"{_went(reached, revision)}; {has}", until=reached)
 
 
-def measure(view: View) -> tuple[int, int] | None:
+def yardstick(view: View) -> tuple[int, int] | None:
     """Term and index up to which my log is to have all that any other has committed: as I lead, or as a recovery would
     begin from it (`eco.core.forks`). None where it need not."""
     if view.leading and view.mine is not None and not view.adrift:
@@ -73,21 +73,29 @@ def measure(view: View) -> tuple[int, int] | None:
 
 
 def tails(view: View) -> list[Tail]:
-    """What is to be compared with my log, where that is the `measure`: the sound logs of earlier terms, and those that
+    """What is to be compared with my log, where that is the `yardstick`: the sound logs of earlier terms, and those that
     I do not vouch for. One is of another history where mine has a later term at an index that it calls committed, as
     with `_contradicts`; or by its last entry, as with `is_foreign`."""
-    if (end := measure(view)) is None:
+    if (end := yardstick(view)) is None:
         return []
     sound = (r for r in view.kin if r.holding in {Holding.HOLDING, Holding.RUNNING} and not r.guest)
     ends = (Tail(r.name, r.generation, r.last_term, _committed(r), entry=_elected(r.entry)) for r in sound)
-    ends = (replace(tail, entry=None) if view.o.upkeep.vouches.get(tail.holder) else tail for tail in ends)
+    ends = (tail if _is_doubted(view, tail, end) else replace(tail, entry=None) for tail in ends)
     return [tail for tail in ends if tail.entry or (0 < tail.term < end[0] and tail.until)]
 
 
+def _is_doubted(view: View, tail: Tail, end: tuple[int, int]) -> bool:
+    """Whether its last entry is to be compared. Only a leader has every one: beside a founder's log another may be
+    longer that is not frozen yet, or has given less than it holds."""
+    longer = tail.entry is not None and (tail.entry.term, tail.entry.index) > end
+    return not view.o.upkeep.vouches.get(tail.holder) and (view.leading or not longer)
+
+
 def vouches(view: View, before: Mapping[str, bool]) -> dict[str, bool]:
-    """`Upkeep.vouches` after this look. A log is known to be foreign until its holder tells of it no more: silence
-    takes nothing back."""
-    held = {r.name for r in view.kin if r.entry or r.committed} | (view.o.peers.keys() - view.reports.keys())
+    """`Upkeep.vouches` after this look. A log is known to be foreign for as long as its holder tells of it; to a
+    founder, whose etcd is off, also while that one is silent."""
+    silent = view.o.peers.keys() - view.reports.keys() if isinstance(view.o.process, Stopped) else set()
+    held = {r.name for r in view.kin if r.entry or r.committed} | silent
     known = {name: so for name, so in before.items() if name in (view.o.peers if so else held)}
     return known | {r.name: True for r in view.kin if r.serving and view.serving}
 
@@ -98,7 +106,7 @@ def _elected(entry: Fingerprint | None) -> Fingerprint | None:
 
 
 def is_foreign(entry: Fingerprint, own: Fingerprint | None, end: tuple[int, int]) -> bool:
-    """Whether a peer's entry is of another history than the log that is the `measure` up to this `end`, and whose `own`
+    """Whether a peer's entry is of another history than the `yardstick` up to this `end`, a log whose `own`
     is the first from there on.
 
     Disks that were set back hold their elections once more, and raft takes the entries of both times for the same. A

@@ -250,19 +250,18 @@ def term_at(directory: Path, index: int) -> int:
     """The term of this entry, or of a committed snapshot mark in its place, if the log goes on from there; else 0.
 
     It does not where a leader's snapshot has replaced what follows: those entries still lie there, and may never have
-    been committed. A record that fails its checksum counts only as that very entry: the zeros of a torn one make it
-    seem to replace all. Raises `OSError`.
+    been committed. Its mark alone replaces nothing, as etcd may have ended behind it; nor does a record that fails its
+    checksum, as the zeros of a torn one read as an early index. Raises `OSError`.
     """
-    found = marked = commit = 0
+    found = marked = commit = sent = 0
     spans: dict[int, range] = {}  # the indices of each term's entries
-    for (_, before, _), (kind, crc, data) in pairwise(_records(directory, index)):
-        if crc != extend(before, data) and (kind, position(data)[1]) != (ENTRY, index):
-            continue
+    for kind, data in filter(None, _linked(_records(directory, index))):
         if kind == ENTRY:
             term, at = position(data)
             spans[term] = range(min(at, spans[term].start) if term in spans else at, at + 1)
-            if at <= index:
+            if at <= index or 0 < sent < at:
                 found, marked = term if at == index else 0, 0
+            sent = 0
         elif kind == STATE:
             _, _, commit = _numbers(data, 3)
         elif kind == SNAPSHOT:
@@ -270,12 +269,14 @@ def term_at(directory: Path, index: int) -> int:
             if at == index:
                 marked = term
             elif at > index and at not in spans.get(term, ()):
-                found = marked = 0
+                sent = sent or at
+    if 0 < sent <= commit:
+        return 0
     return marked if marked and commit >= index else found
 
 
 def outlasted(directory: Path, term: int, index: int) -> int:
-    """The first index, up to this committed one, whose entry is of a later term; 0 where the log has none.
+    """The first index, up to this one, whose entry is of a later term; 0 where the log has none.
 
     It is read from the segment on that holds `index`, until it calls that committed; etcd may be writing it. What is
     found there may have begun in an earlier one. What a leader's snapshot has replaced does not count, nor what a
@@ -450,6 +451,7 @@ class _Reading:
                     tail.append(frame)
             if len(tail) == _GLANCE:
                 _, self.crc, _ = _unpacked(*tail.popleft())
+                self.entry = b""  # a head without a HardState has one
             self.take(tail)
         except _Broken:
             return False

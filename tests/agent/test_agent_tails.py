@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 from functools import partial
 from typing import TYPE_CHECKING
 
@@ -322,6 +323,7 @@ def about_to_found(report: Report, pledge: int = 2) -> Observation:
     [
         pytest.param(late(2, 40, SAME), Found, id="it lagged"),
         pytest.param(late(2, 40, SAME ^ 1), Hold, id="another entry in its place"),
+        pytest.param(replace(late(2, 51, SAME), last_index=40, shortened=True), Found, id="longer, and gave less"),
         pytest.param(replace(AHEAD, committed=29), Found, id="a tail that nobody followed"),
         pytest.param(replace(AHEAD, committed=30), Hold, id="committed where mine has a later term"),
         pytest.param(replace(AHEAD, guest=True), Found, id="a copy"),
@@ -344,6 +346,20 @@ async def test_what_a_founder_has_found_holds_for_one_number(tmp_path: Path) -> 
     assert care.facts.vouches == {"b": True}
 
     tails.seen(about_to_found(late(2, 45, SAME ^ 1), pledge=3))
+
+    assert not care.facts.vouches
+
+
+async def test_a_comparison_that_is_due_under_one_number_tells_nothing_under_the_next(tmp_path: Path) -> None:
+    care = Care()
+    tails = reading(written(tmp_path, opening=30), care)
+    tails.seen(about_to_found(AHEAD))
+    begun = asyncio.create_task(tails.turn())
+    await asyncio.sleep(0)
+
+    tails.seen(about_to_found(says("b", Holding.EMPTY), pledge=3))
+    await begun
+    await tails.turn()
 
     assert not care.facts.vouches
 

@@ -242,6 +242,41 @@ def test_an_entry_that_is_torn_in_its_index_replaces_nothing(kept: int, tmp_path
     assert wal.find(log, re.compile(rb".*wanted", re.DOTALL)) == (2, 200)
 
 
+@pytest.mark.parametrize(
+    ("then", "term"), [("nothing", 2), ("its own log", 2), ("a commit", 0), ("the next entry", 0), ("two marks", 0)]
+)
+def test_a_leaders_snapshot_replaces_the_log_only_once_it_is_gone_on_from(then: str, term: int, tmp_path: Path) -> None:
+    """etcd syncs the mark first, and never heeds one that it was killed behind (ValidSnapshotEntries)."""
+    writer = Writer()
+    for index in range(1, 11):
+        writer.entry(2, index)
+    writer.mark(20, 2)
+    for index in {"its own log": range(11, 30), "the next entry": (21,)}.get(then, ()):
+        writer.entry(2, index)
+    if then in {"its own log", "a commit", "two marks"}:
+        writer.state(2, 0xA, 20)
+    if then == "two marks":
+        writer.mark(40, 2)
+
+    assert wal.term_at(writer.save(tmp_path), 5) == term
+
+
+def test_a_glance_does_not_take_the_first_entry_of_a_segment_for_its_last(tmp_path: Path) -> None:
+    """One that is cut before etcd has written any HardState since its start begins without one (`saveState`)."""
+    writer = Writer()
+    writer.entry(2, 1)
+    writer.indices.append(2)
+    writer.segments.append(b"")
+    writer.write(CRC, b"")
+    writer.write(METADATA, writer.identity)
+    for index in range(2, 30):
+        writer.entry(2, index)
+    for index in range(2, 30):
+        writer.state(2, 0xA, index)
+
+    assert agreed(writer.save(tmp_path)).last_index == 29
+
+
 @pytest.mark.parametrize("harm", ["zeros", "a bit"])
 def test_no_harm_behind_an_entry_changes_what_is_told_of_that(harm: str, tmp_path: Path) -> None:
     writer = Writer()

@@ -3972,7 +3972,7 @@ FOUND = (
     mutant(
         "found: silence takes back that a log is of another history",
         "eco/core/setback.py",
-        " | (view.o.peers.keys() - view.reports.keys())",
+        " | silent",
         "",
         "tests/sim/test_copied_disks.py::test_nor_once_the_holder_of_that_log_has_fallen_silent",
     ),
@@ -3993,8 +3993,8 @@ FOUND = (
     mutant(
         "found: a torn entry replaces the log that a snapshot leads into",
         "eco/etcd/wal.py",
-        "crc != extend(before, data) and (kind,",
-        "False and (kind,",
+        "filter(None, _linked(_records(directory, index)))",
+        "((kind, data) for kind, _, data in _records(directory, index))",
         "tests/etcd/test_wal.py::test_an_entry_that_is_torn_in_its_index_replaces_nothing[5]",
     ),
     mutant(
@@ -4003,5 +4003,26 @@ FOUND = (
         " or not _follows(before, frame)",
         "",
         "tests/etcd/test_wal.py::test_an_entry_that_is_torn_in_its_index_replaces_nothing[6]",
+    ),
+    mutant(
+        "found: a log that is merely longer than a founder's is of another history",
+        "eco/core/setback.py",
+        " and (view.leading or not longer)",
+        "",
+        "tests/sim/test_copied_disks.py::test_a_log_that_is_merely_longer_is_of_no_other_history",
+    ),
+    mutant(
+        "found: the mark of a snapshot that came to nothing replaces the log",
+        "eco/etcd/wal.py",
+        "if 0 < sent <= commit:",
+        "if sent:",
+        "tests/etcd/test_wal.py::test_a_leaders_snapshot_replaces_the_log_only_once_it_is_gone_on_from[nothing]",
+    ),
+    mutant(
+        "found: a glance takes a segment's first entry for its last",
+        "eco/etcd/wal.py",
+        'self.entry = b""  # a head',
+        "pass  # a head",
+        "tests/etcd/test_wal.py::test_a_glance_does_not_take_the_first_entry_of_a_segment_for_its_last",
     ),
 )

@@ -312,6 +312,26 @@ def test_nor_once_the_holder_of_that_log_has_fallen_silent() -> None:
     told("abc", story, policy=AVAILABLE)
 
 
+def test_a_log_that_is_merely_longer_is_of_no_other_history() -> None:
+    """Its holder cannot freeze it, so that the shorter one is the best; and falls silent for good."""
+
+    async def story(stage: Stage) -> None:
+        off(stage, "a")
+        await stage.for_seconds(8)
+        off(stage)
+        destroy(stage, "cde")
+        stage.store.cut.add("b")
+        on(stage, "ab")
+        await stage.until(frozen(stage.machines["a"]), WELL, "frozen")
+        await stage.for_seconds(10)
+
+        off(stage, "b")
+
+        await stage.until(serves, WELL, "it serves")
+
+    told("abcde", story, loses=True, policy=AVAILABLE)
+
+
 def test_who_goes_on_from_such_a_copy_has_to_accept_the_loss_and_is_told_of_it() -> None:
     """All voters are here, so that their logs seem to prove that nothing is missing."""
 
