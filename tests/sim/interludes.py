@@ -12,7 +12,9 @@ from __future__ import annotations
 
 import asyncio
 import re
+import traceback
 from contextlib import ExitStack, contextmanager
+from pathlib import Path
 from typing import TYPE_CHECKING, TypeAlias
 
 import pytest
@@ -293,10 +295,16 @@ class Director:
             await asyncio.sleep(MOMENT)
 
     def has_overtaken(self, fault: Exception) -> bool:
-        """Whether the story ends with no verdict, or has waited for a moment only, or beside a cluster that serves."""
+        """Whether the story itself has met the unexpected, or has waited for a moment only, or beside a cluster that
+        serves. What the product, the stage or an interlude raises always counts."""
         late = re.match(r"I10: after (\d+) s", str(fault))
         futile = late is not None and (self.served or int(late[1]) < WELL)
-        return bool(self.played) and (futile or not isinstance(fault, Violation))
+        return bool(self.played) and (futile or (_is_a_storys(fault) and not isinstance(fault, Violation)))
+
+
+def _is_a_storys(fault: Exception) -> bool:
+    where, here = Path(traceback.extract_tb(fault.__traceback__)[-1].filename), Path(__file__)
+    return where != here and where.is_relative_to(here.parents[1])
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:

@@ -2,18 +2,13 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
-
 import pytest
 
-from eco.sim.stage import healthy, seeded
+from eco.sim.stage import Stage, healthy, seeded
 from eco.sim.trace import Violation
 from tests.sim.interludes import Director, Interlude
 from tests.sim.stories import WELL, generations, told, wipe_all
 from tests.sim.test_reverts_and_more import off, on
-
-if TYPE_CHECKING:
-    from eco.sim.stage import Stage
 
 
 def world(stage: Stage) -> object:
@@ -63,6 +58,8 @@ def test_no_interlude_has_an_empty_cluster_born_in_place_of_one_that_waits() -> 
 )
 def test_only_a_verdict_counts_after_an_interlude(fault: Exception, *, counts: bool) -> None:
     director = Director(seeded(0, "interlude"))
+    with pytest.raises(type(fault)):
+        raise fault
     assert not director.has_overtaken(fault)
 
     async def story(stage: Stage) -> None:
@@ -72,3 +69,14 @@ def test_only_a_verdict_counts_after_an_interlude(fault: Exception, *, counts: b
     told("abc", story)
 
     assert director.has_overtaken(fault) is not counts
+
+
+def test_so_does_what_the_stage_raises() -> None:
+    director = Director(seeded(0, "interlude"))
+    stage = Stage(0, "abc")
+    director.played.append(stage)
+
+    with stage.playing(), pytest.raises(KeyError) as raised:
+        stage.take_away("z", gone=True)
+
+    assert not director.has_overtaken(raised.value)
