@@ -73,9 +73,9 @@ def yardstick(view: View) -> tuple[int, int] | None:
 
 
 def tails(view: View) -> list[Tail]:
-    """What is to be compared with my log, where that is the `yardstick`: the sound logs of earlier terms, and those that
-    I do not vouch for. One is of another history where mine has a later term at an index that it calls committed, as
-    with `_contradicts`; or by its last entry, as with `is_foreign`."""
+    """What is to be compared with my log, where that is the `yardstick`: the sound logs of earlier terms, and those
+    that I do not vouch for. One is of another history where mine has a later term at an index that it calls committed,
+    as with `_contradicts`; or by its last entry, as with `is_foreign`."""
     if (end := yardstick(view)) is None:
         return []
     sound = (r for r in view.kin if r.holding in {Holding.HOLDING, Holding.RUNNING} and not r.guest)

@@ -4016,7 +4016,7 @@ FOUND = (
         "eco/etcd/wal.py",
         "if 0 < sent <= commit:",
         "if sent:",
-        "tests/etcd/test_wal.py::test_a_leaders_snapshot_replaces_the_log_only_once_it_is_gone_on_from[nothing]",
+        "tests/etcd/test_wal.py::test_a_leaders_snapshot_replaces_the_log_only_once_it_is_gone_on_from[nothing-2]",
     ),
     mutant(
         "found: a glance takes a segment's first entry for its last",
