@@ -49,10 +49,11 @@ def main() -> int:
     began, survived = time.monotonic(), []
     jobs = [(m.name, m.edits, m.caught_by) for m in chosen.values()]
     with multiprocessing.get_context("spawn").Pool(PROCESSES, maxtasksperchild=1) as pool:
-        for file, trial in pool.imap_unordered(held, _sound(chosen.values())):
-            if trial.failed or trial.convicted:
-                _say(f"{file} does not pass on the sound product: {trial.failed | trial.convicted}")
-                return 1
+        sound = pool.map(held, _sound(chosen.values()), chunksize=1)  # all: a test that is ended leaves its etcd behind
+        if unsound := {file: faults for file, trial in sound if (faults := trial.failed | trial.convicted)}:
+            for file, faults in unsound.items():
+                _say(f"{file} does not pass on the sound product: {faults}")
+            return 1
         for name, trial in pool.imap_unordered(held, jobs):
             because = survival(chosen[name], trial)
             told = because or next(iter(trial.convicted.values()))
