@@ -351,14 +351,18 @@ async def test_what_a_founder_has_found_holds_for_one_number(tmp_path: Path) -> 
 
 
 async def test_a_comparison_that_is_due_under_one_number_tells_nothing_under_the_next(tmp_path: Path) -> None:
-    care = Care()
-    tails = reading(written(tmp_path, opening=30), care)
-    tails.seen(about_to_found(AHEAD))
-    begun = asyncio.create_task(tails.turn())
-    await asyncio.sleep(0)
+    care, log, loop = Care(), written(tmp_path, opening=30), asyncio.get_running_loop()
+    tails = reading(log, care)
 
-    tails.seen(about_to_found(says("b", Holding.EMPTY), pledge=3))
-    await begun
+    def overtaken(term: int, index: int) -> int:
+        """The next look comes while the log is read."""
+        loop.call_soon_threadsafe(tails.seen, about_to_found(says("b", Holding.EMPTY), pledge=3))
+        return wal.outlasted(log, term, index)
+
+    tails.outlasted = overtaken
+    tails.seen(about_to_found(AHEAD))
+
+    await tails.turn()
     await tails.turn()
 
     assert not care.facts.vouches

@@ -227,31 +227,42 @@ def test_a_drill_that_is_copied_back_is_not_restored_over_the_real_logs(
     assert len(fleet["a"].etcd.everything("k/")) == 200
 
 
+def begin_a_drill(fleet: Fleet, tmp_path: Path, elections: int) -> Path:
+    """A cluster is born, and serves on after images were taken of it; where the store of then is kept."""
+    fleet.start()
+    fleet.healthy(BEGINS)
+    power_off(fleet.nodes.values())
+    for node in fleet.nodes.values():
+        take(node)
+    real = shutil.copytree(fleet.store, tmp_path / "real")
+    fleet.start()
+    fleet.healthy(BEGINS)
+    for _ in range(elections):
+        lead(fleet, fleet.followers()[0])
+    return real
+
+
+def end_the_drill(fleet: Fleet, real: Path) -> None:
+    """The machines are off, and their store is gone: the real cluster goes on from the images, and is written to."""
+    real.rename(fleet.store)
+    for node in fleet.nodes.values():
+        revert(node)
+    fleet.start()
+    fleet.healthy(BEGINS)
+    write(fleet)
+
+
 @pytest.mark.long
 def test_a_later_term_of_a_drill_does_not_outrank_the_real_log(new_fleet: Callable[..., Fleet], tmp_path: Path) -> None:
     """The drill runs on copies of the disks, and founds nothing: its snapshot is of the real generation and cluster."""
     fleet = new_fleet(extra=QUICK)
     everybody = fleet.nodes.values()
-    fleet.start()
-    fleet.healthy(BEGINS)
-    power_off(everybody)
-    for node in everybody:
-        take(node)
-    real = shutil.copytree(fleet.store, tmp_path / "real")
-    fleet.start()
-    fleet.healthy(BEGINS)
-    for _ in range(10):
-        lead(fleet, fleet.followers()[0])
+    real = begin_a_drill(fleet, tmp_path, elections=10)
     fleet.leader().ask("snapshot")
     power_off(everybody)
     theirs, told = max(manifests(fleet).items(), key=lambda each: each[1]["term"])
     drill = fleet.store.rename(tmp_path / "drill")
-    real.rename(fleet.store)
-    for node in everybody:
-        revert(node)
-    fleet.start()
-    fleet.healthy(BEGINS)
-    write(fleet)
+    end_the_drill(fleet, real)
     standing = fleet.leader().etcd.standing()
     assert standing.term < told["term"]
     assert standing.raft_index > told["consistent_index"]
@@ -281,27 +292,13 @@ def test_the_disk_of_a_drill_does_not_outrank_the_real_log(
 ) -> None:
     fleet = new_fleet(extra=QUICK)
     voters = [*fleet.nodes.values()]
-    fleet.start()
-    fleet.healthy(BEGINS)
-    power_off(voters)
-    for node in voters:
-        take(node)
-    real = shutil.copytree(fleet.store, tmp_path / "real")
-    fleet.start()
-    fleet.healthy(BEGINS)
-    for _ in range(elections):
-        lead(fleet, fleet.followers()[0])
+    real = begin_a_drill(fleet, tmp_path, elections)
     for _ in range(writes):
         fleet.leader().etcd.put("k/0", "a drill")
     power_off(voters)
     drilled = shutil.copytree(fleet["c"].data, tmp_path / "drilled", symlinks=True)
     shutil.rmtree(fleet.store)
-    real.rename(fleet.store)
-    for node in voters:
-        revert(node)
-    fleet.start()
-    fleet.healthy(BEGINS)
-    write(fleet)
+    end_the_drill(fleet, real)
     survivor, lost = fleet.leader(), fleet.followers()
     power_off(voters)
     destroy(lost)
